@@ -65,7 +65,7 @@ static int aside_run(void *data, struct err *err)
 static void aside_on_done(int rc, const char *why, void *arg UNUSED)
 {
 	if (rc < 0)
-		log_warning("etcd", "archived data of etcd are still on disk: %s", why);
+		log_warning("etcd", "archived etcd data is still on disk: %s", why);
 }
 
 void aside_sweep(struct worker *worker, const char *etcd_dir)

@@ -93,7 +93,7 @@ static void log_flush_update(struct log_flush *f, const struct supervisor_status
 	}
 	if (f->since != process->since) {
 		log_info("etcd", "etcd's log has entries that the next version of etcd can't read: "
-				 "they are being replaced by a snapshot");
+				 "replacing them with a snapshot");
 		f->since = process->since;
 		f->answered = 0;
 	}
@@ -320,7 +320,7 @@ int cluster_open(
 	if (strchr(address, '%'))
 		return err_set(err, -EADDRNOTAVAIL,
 			"this server was reached at the link-local address %s, which etcd can't "
-			"use: join at another address of it",
+			"use: join using another of its addresses",
 			address);
 	c->opening.done = done;
 	c->opening.arg = arg;

@@ -190,8 +190,8 @@ static void controller_note_refusal(struct cluster_controller *c, const char *wh
 	if (now - c->refused_since < REFUSED)
 		return;
 	if (!*c->refusal.text)
-		log_warning("etcd", "%s, but etcd refuses that: %s", c->reason, why);
-	err_set(&c->refusal, 0, "etcd refuses that: %s", why);
+		log_warning("etcd", "%s, but etcd rejected the change: %s", c->reason, why);
+	err_set(&c->refusal, 0, "etcd rejected the change: %s", why);
 }
 
 static void controller_on_step(const struct etcd_cluster_result *result, void *arg)
@@ -412,7 +412,7 @@ static void controller_check_links(struct cluster_controller *c, struct voters_s
 		    &err) == 0)
 		return;
 	step->kind = VOTERS_NOTHING;
-	snprintf(step->reason, sizeof(step->reason), "waits, because %.200s", err.text);
+	snprintf(step->reason, sizeof(step->reason), "waiting because %.200s", err.text);
 }
 
 static void controller_decide(struct cluster_controller *c)
@@ -476,7 +476,7 @@ static void controller_on_looked(const char *why, void *arg)
 		controller_decide(c);
 		return;
 	}
-	snprintf(c->reason, sizeof(c->reason), "waits for etcd: %s", why);
+	snprintf(c->reason, sizeof(c->reason), "waiting for etcd: %s", why);
 	text_drop_partial_char(c->reason);
 	loop_timer_after(c->timer, BUSY);
 }

@@ -40,12 +40,12 @@ static void disk_speed_tell(struct disk_speed *s, usec_t best)
 		return;
 	if (slow)
 		log_warning("etcd",
-			"the disk of %s takes %lld ms for a write: with a slow disk etcd keeps "
-			"losing its leader; put paths.etcd_dir on a faster one",
+			"writes to %s take %lld ms: a slow disk makes etcd lose its leader "
+			"repeatedly; move paths.etcd_dir to a faster disk",
 			s->config.folder, (long long)ms);
 	else if (s->slow)
-		log_info("etcd", "the disk of %s takes only %lld ms for a write now",
-			s->config.folder, (long long)ms);
+		log_info("etcd", "writes to %s now take only %lld ms", s->config.folder,
+			(long long)ms);
 	s->slow = slow;
 	s->ms = ms;
 	s->config.changed(s->config.arg);
@@ -85,7 +85,7 @@ struct disk_speed *disk_speed_new(const struct disk_speed_config *config)
 	struct disk_speed *s = xcalloc(1, sizeof(*s));
 
 	s->config = *config;
-	s->again = loop_timer_new(config->loop, "speed of the disk", disk_speed_measure, s);
+	s->again = loop_timer_new(config->loop, "disk speed", disk_speed_measure, s);
 	disk_speed_measure(s);
 	return s;
 }

@@ -123,7 +123,7 @@ static void download_on_status(const struct etcd_cluster_result *result, void *a
 		return;
 	}
 	if (result->status->revision < d->config.revision) {
-		download_end(-ESTALE, "the voter that was asked lacks the last changes", d);
+		download_end(-ESTALE, "the queried voter does not have the latest changes", d);
 		return;
 	}
 	d->made.revision = result->status->revision;

@@ -37,8 +37,8 @@ static void endpoints_report(struct cluster_endpoints *e, int rc, const char *wh
 	if (e->failed == (rc < 0))
 		return;
 	e->failed = rc < 0;
-	text = rc < 0 ? xasprintf("the present endpoints of etcd can't be stored: %s", why)
-		      : xstrdup("the present endpoints of etcd are stored again");
+	text = rc < 0 ? xasprintf("cannot save the current etcd endpoints: %s", why)
+		      : xstrdup("the current etcd endpoints have now been saved");
 	report_change(e->trouble, e->failed, text);
 }
 
@@ -100,7 +100,7 @@ static void endpoints_use(struct cluster_endpoints *e)
 		return;
 	if (member_reconfigure(c->member, c->rt->conf, &err) < 0) {
 		CLEANUP(freep)
-		char *text = xasprintf("the present endpoints of etcd can't be used: %s", err.text);
+		char *text = xasprintf("cannot use the current etcd endpoints: %s", err.text);
 
 		report_change(e->trouble, true, text);
 		return;
@@ -129,8 +129,8 @@ static void endpoints_set(struct cluster_endpoints *e, char *const *urls, size_t
 		free(bundle->endpoints[--bundle->endpoint_count]);
 	for (size_t i = 0; i < n; i++)
 		bundle_add_endpoint(bundle, urls[i]);
-	log_info("etcd", "the database is on %zu server%s, %s first", n, n == 1 ? "" : "s",
-		bundle->endpoints[0]);
+	log_info("etcd", "the database is on %zu server%s; first endpoint: %s", n,
+		n == 1 ? "" : "s", bundle->endpoints[0]);
 	e->unsaved = true;
 }
 

@@ -323,7 +323,7 @@ int cluster_marker_load(struct cluster_marker *ret, const char *config_dir, stru
 		rc = fields_read(object, marker_fields, &m, &why);
 	/* etcd's list and the data say the same in nearly all cases (core/voters.c), and it is written again */
 	if (rc < 0)
-		log_warning("etcd", "%s can't be parsed, and is ignored: %s", path, why.text);
+		log_warning("etcd", "ignoring %s, which can't be parsed: %s", path, why.text);
 	else
 		*ret = m;
 	return 0;

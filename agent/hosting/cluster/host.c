@@ -174,10 +174,10 @@ static void cluster_host_keep(
 	if (!*facts->run) {
 		return;
 	} else if (current && cluster_host_is_chosen(h, facts->run)) {
-		log_info("etcd", "etcd is restarted, with version %s", facts->process->installed);
+		log_info("etcd", "restarting etcd with version %s", facts->process->installed);
 		cluster_host_run(h, LOCAL_ETCD_RESTART);
 	} else if (cluster_host_is_outdated(h, facts)) {
-		log_info("etcd", "etcd is restarted, because its settings have changed");
+		log_info("etcd", "restarting etcd because its settings have changed");
 		cluster_host_run(h, LOCAL_ETCD_DATA);
 	} else if (current && h->id && !facts->id) {
 		/* the agent ended before it could note which member this is */
@@ -413,9 +413,9 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	h->no_data.text[0] = '\0';
 	if (cluster_host_lacks_data(h, &facts))
 		err_set(&h->no_data, 0,
-			"etcd has no data: %s/" CLUSTER_DATA " is empty or missing. If its disk is "
-			"not mounted, mount it and restart collectived; if the data are lost: "
-			"collective rescue --snapshot",
+			"etcd has no data: %s/" CLUSTER_DATA
+			" is empty or missing. If its disk is not mounted, mount it and restart "
+			"collectived; if the data is lost: collective rescue --snapshot",
 			c->rt->conf->paths.etcd_dir);
 	if (h->address.held) {
 		if (member_refused(c->member) && facts.process->state != SUPERVISOR_STOPPED &&
@@ -446,13 +446,13 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	if (facts.data && !quorum &&
 		cluster_files_are_later(facts.files->owner, c->rt->identity->bundle)) {
 		snprintf(h->trouble, sizeof(h->trouble),
-			"the data of etcd on this server are newer than its cfg/collective, which "
-			"is from a backup: start another member, or restore a newer backup");
+			"the etcd data on this server is newer than its cfg/collective, which is "
+			"from a backup: start another member, or restore a newer backup");
 		return;
 	}
 	if (facts.data && *facts.files->owner && !text_eq(facts.files->owner, owner)) {
 		log_info("etcd",
-			"the data of etcd on this server belong to a former collective or cluster");
+			"the etcd data on this server belongs to a previous collective or cluster");
 		cluster_host_set_aside(h);
 		return;
 	}

@@ -23,8 +23,8 @@ static void attempts_fail(struct host_attempts *a, usec_t now)
 	pause = usec_min(ATTEMPTS_PAUSE_MIN << MIN(a->failed - 2, 16U), ATTEMPTS_PAUSE_MAX);
 	a->until = now + pause;
 	err_set(&text, 0,
-		"its etcd has failed to join %u times, and pauses for %d s (restart collectived "
-		"there to try at once): %s",
+		"its etcd failed to join %u times and is paused for %d s (restart collectived "
+		"there to retry now): %s",
 		a->failed, (int)(pause / USEC_PER_SEC),
 		*a->why ? a->why : "it was removed from the etcd cluster");
 	snprintf(a->paused, sizeof(a->paused), "%.*s", (int)sizeof(a->paused) - 1, text.text);

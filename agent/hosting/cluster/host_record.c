@@ -103,7 +103,7 @@ static int rescued_verdict(const struct etcd_reply *reply, struct err *err, void
 	const struct etcd_kv *kv;
 
 	if (reply->n_ops != 1)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	kv = reply->ops[0].n_kvs ? reply->ops[0].kvs : NULL;
 	/* a higher epoch is that of a later rescue, which this server has yet to follow */
 	if (kv && etcd_rescued_decode(&there, kv->value, kv->value_len, NULL) == 0 &&

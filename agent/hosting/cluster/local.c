@@ -209,7 +209,7 @@ static void local_etcd_on_poll(void *arg)
 		local_etcd_finish(l, -EPROTONOSUPPORT, process->unfit);
 	else if (loop_now(l->config.rt->loop) >= l->deadline)
 		local_etcd_finish(l, -ETIMEDOUT,
-			*process->why ? process->why : "etcd on this server does not answer yet");
+			*process->why ? process->why : "etcd on this server is not responding yet");
 	else if (local_etcd_is_started(l))
 		local_etcd_ask(l);
 	else
@@ -269,7 +269,7 @@ int local_etcd_run(struct local_etcd *l, const struct local_etcd_setup *setup,
 	int rc;
 
 	if (l->step != LOCAL_IDLE)
-		return err_set(err, -EBUSY, "etcd on this server is being changed already");
+		return err_set(err, -EBUSY, "etcd on this server is already being reconfigured");
 	rc = cluster_files(&writes, conf, setup, start == LOCAL_ETCD_JOIN, now, err);
 	if (rc < 0)
 		return rc;
@@ -326,7 +326,7 @@ static void local_etcd_rename(struct local_etcd *l)
 	cluster_marker_write(writes, &l->marking, l->config.rt->conf->paths.config_dir);
 	writes_rename(writes, data, aside);
 	if (file_exists(data))
-		log_info("etcd", "this server's former data of etcd are kept in %s", aside);
+		log_info("etcd", "this server's previous etcd data is archived in %s", aside);
 	l->step = LOCAL_RENAMING;
 	l->job = worker_write(l->config.rt->worker, writes, local_etcd_on_marked, l);
 }
@@ -335,7 +335,7 @@ int local_etcd_set_aside(struct local_etcd *l, const char *name, local_etcd_done
 	void *arg, struct err *err)
 {
 	if (l->step != LOCAL_IDLE)
-		return err_set(err, -EBUSY, "etcd on this server is being changed already");
+		return err_set(err, -EBUSY, "etcd on this server is already being reconfigured");
 	free(l->aside);
 	l->aside = xstrdup_null(name);
 	l->done = done;
@@ -365,7 +365,7 @@ static void local_etcd_on_stopping(struct local_etcd *l)
 	else if (process->state == SUPERVISOR_UNKNOWN && *process->why)
 		local_etcd_finish(l, -EHOSTDOWN, process->why);
 	else if (loop_now(l->config.rt->loop) >= l->deadline)
-		local_etcd_finish(l, -ETIMEDOUT, "etcd on this server does not stop");
+		local_etcd_finish(l, -ETIMEDOUT, "etcd on this server failed to stop");
 	else
 		loop_timer_after(l->poll, POLL_PERIOD);
 }

@@ -56,9 +56,9 @@ int next_bundle_external(
 {
 	CLEANUP(bundle_freep) struct bundle *b = NULL;
 	int rc = conf_own_etcd(conf) ? err_set(err, -ENOENT,
-					       "collective.conf on this server names no etcd: add "
-					       "etcd.endpoints, and what else it "
-					       "needs (docs/reference/etcd.md)")
+					       "collective.conf on this server does not specify an "
+					       "external etcd: add etcd.endpoints and any related "
+					       "settings (docs/reference/etcd.md)")
 				     : etcdconf_check_reachable(conf, err);
 
 	if (rc == 0)

@@ -50,7 +50,7 @@ static int publish_verdict(const struct etcd_reply *reply, struct err *err, void
 	if (kv && kv->mod_revision > p->known && kv->value_len == strlen(p->value) &&
 		memcmp(kv->value, p->value, kv->value_len) == 0)
 		return 0;
-	return err_set(err, -EAGAIN, "it has changed meanwhile");
+	return err_set(err, -EAGAIN, "it was modified concurrently");
 }
 
 static void publish_on_done(int rc, const char *why, int64_t revision, void *arg)

@@ -186,7 +186,7 @@ static struct etcd_txn *revoked_build(void *arg)
 
 static int revoked_verdict(const struct etcd_reply *reply UNUSED, struct err *err, void *arg UNUSED)
 {
-	return err_set(err, -EAGAIN, "they have changed meanwhile");
+	return err_set(err, -EAGAIN, "they were modified concurrently");
 }
 
 static void revoked_on_deleted(int rc, const char *why, int64_t revision, void *arg)
@@ -195,11 +195,11 @@ static void revoked_on_deleted(int rc, const char *why, int64_t revision, void *
 
 	r->change = NULL;
 	if (rc < 0) {
-		log_debug("etcd", "old entries of " KEY_ETCD_REVOKED " stay: %s", why);
+		log_debug("etcd", "cannot remove old entries from " KEY_ETCD_REVOKED ": %s", why);
 	} else {
 		log_info("etcd",
-			"%zu deleted member%s had certificates that nobody trusts any more: etcd "
-			"need not refuse %s one by one",
+			"the certificates of %zu deleted member%s are no longer trusted: removed "
+			"%s from etcd's revocation list",
 			r->n, r->n == 1 ? "" : "s", r->n == 1 ? "it" : "them");
 		member_expect(r->member, revision);
 	}

@@ -94,7 +94,7 @@ static void silent_judge(struct cluster_silent *s)
 	err_set(&text, 0,
 		"%s: start %s, or fix the network; if %s lost for good%s: collective rescue", cause,
 		remedy, s->n - there == 1 ? "it is" : "they are",
-		s->moved ? ", or got another address as this server did" : "");
+		s->moved ? ", or changed address as this server did" : "");
 	silent_set_text(s, text.text);
 }
 

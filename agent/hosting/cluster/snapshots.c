@@ -135,7 +135,7 @@ static void snapshots_failed(struct snapshots *s, int rc, const char *what, cons
 
 	err_set(&text, rc, "%s: %s", what, why);
 	if (!text_eq(text.text, s->trouble.text))
-		log_warning("etcd", "%s; it is tried again", text.text);
+		log_warning("etcd", "%s; will retry", text.text);
 	s->trouble = text;
 	s->turn++;
 	s->next = loop_now(s->rt->loop) + s->pause;
@@ -157,10 +157,10 @@ static void snapshots_on_made(
 	struct snapshots *s = arg;
 
 	if (rc < 0) {
-		snapshots_failed(s, rc, "the daily snapshot of etcd can't be made", why);
+		snapshots_failed(s, rc, "cannot take the daily etcd snapshot", why);
 	} else {
 		s->made = *made;
-		log_info("etcd", "the snapshot %s@%s was made in %s", made->by, made->name,
+		log_info("etcd", "the snapshot %s@%s was saved in %s", made->by, made->name,
 			s->folder);
 		snapshots_worked(s);
 	}
@@ -249,7 +249,7 @@ static void snapshots_on_checked(int rc, const char *why, void *arg)
 	snapshots_read_key(s);
 	if (rc != -ENOENT || s->checked_rev != s->last_rev || *s->made.name)
 		return;
-	log_warning("etcd", "%s; it is replaced", why);
+	log_warning("etcd", "%s; replacing it", why);
 	snapshots_withdraw(s);
 }
 
@@ -287,11 +287,11 @@ static void snapshots_on_sent(int rc, const char *why, void *arg)
 
 	s->sending = NULL;
 	if (rc < 0) {
-		what = xasprintf("the snapshot of etcd can't be sent to %s", s->to);
+		what = xasprintf("cannot send the etcd snapshot to %s", s->to);
 		snapshots_failed(s, rc, what, why);
 		return;
 	}
-	log_info("etcd", "%s keeps the snapshot %s, too", s->to, s->sent.name);
+	log_info("etcd", "%s now has a copy of snapshot %s", s->to, s->sent.name);
 	snapshots_worked(s);
 	/* the leader may have made another one since */
 	if (!text_eq(s->sent.name, s->last.name) || !text_eq(s->sent.by, s->last.by))
@@ -341,7 +341,7 @@ static void snapshots_send(struct snapshots *s)
 		return;
 	}
 	snapshots_withdraw(s);
-	snapshots_failed(s, -errno, "a snapshot of etcd has disappeared", path);
+	snapshots_failed(s, -errno, "an etcd snapshot has disappeared", path);
 }
 
 /* ---- what is to be done ---- */

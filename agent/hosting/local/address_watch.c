@@ -76,8 +76,7 @@ static void address_watch_on_timer(void *arg)
 	before = xstrdup(env->rt->address);
 	/* everything that was told the former address begins anew; the lease goes on */
 	rc = env->restart(RESTART_ADDRESS, &err, env->arg);
-	log_info(
-		"agent", "this server is at %s now, and no longer at %s", env->rt->address, before);
+	log_info("agent", "this server's address changed to %s (was %s)", env->rt->address, before);
 	if (rc < 0)
 		log_error("agent", "%s; restart collectived", err.text);
 }

@@ -57,7 +57,7 @@ struct builtin_etcd {
 };
 
 #define START_TIMEOUT	   (8 * USEC_PER_SEC)
-#define MEMBERSHIP_CHANGED "the membership has changed meanwhile"
+#define MEMBERSHIP_CHANGED "the membership changed during the operation"
 
 /* ---- the state table ---- */
 
@@ -69,7 +69,7 @@ struct builtin_etcd {
 
 static const struct sm_state states[] = {
 	[BUILTIN_ETCD_IDLE] = {"idle",
-		"this server is no member of a collective with a built-in etcd",
+		"this server is not a member of a collective with a built-in etcd",
 		{{"a collective is founded, or migrates to a built-in etcd", BUILTIN_ETCD_STARTING},
 			{"the member starts", BUILTIN_ETCD_RUNNING},
 			{"the member starts, and a rescue was interrupted", BUILTIN_ETCD_RESCUING},
@@ -422,7 +422,7 @@ void builtin_etcd_give_up(struct builtin_etcd *e)
 	if (!*e->env->cluster && !e->rescue)
 		return;
 	builtin_etcd_finish(e, BUILTIN_ETCD_GIVEN_UP, -ESTALE,
-		"another server was rescued meanwhile, and this one joins its etcd");
+		"another server was rescued in the meantime; this server is joining its etcd");
 	supervisor_stop(local_etcd_supervisor(e->local));
 }
 
@@ -589,24 +589,25 @@ static void builtin_etcd_on_rescued(int rc, const char *why, void *arg)
 	struct err err = {""};
 
 	if (rc < 0 && e->ordered && rescue_is_planned(env->rt->conf, env->rt->identity->bundle)) {
-		err_set(&err, rc, "%s; nothing was changed, and the former rescue goes on", why);
+		err_set(&err, rc, "%s; nothing was changed, and the previous rescue continues",
+			why);
 		log_error("etcd", "%s", err.text);
 		builtin_etcd_begin_rescue(e, NULL, false);
 	} else if (rc < 0) {
 		err_set(&err, rc, "%s; %s", why,
-			e->ordered
-				? "the former rescue was undone, too, and etcd has its data from "
-				  "before that"
-				: "nothing was changed");
+			e->ordered ? "the previous rescue was also rolled back, so etcd has the "
+				     "data it had before that rescue"
+				   : "nothing was changed");
 		log_error("etcd", "etcd was not replaced: %s", err.text);
 		builtin_etcd_run(e);
 	} else {
-		log_info("etcd", "the new etcd takes writes; the other members follow");
+		log_info(
+			"etcd", "the new etcd accepts writes; the other members will switch to it");
 		/* first, so that the request outlasts the restart */
 		builtin_etcd_move(e, BUILTIN_ETCD_IDLE);
 		if (env->restart(RESTART_RELOAD, &err, env->arg) < 0) {
 			rc = err_wrap(&err, -ERESTART,
-				"the new etcd has replaced the former one, but collectived must be "
+				"the new etcd has replaced the old one, but collectived must be "
 				"restarted to use it");
 			log_error("etcd", "%s", err.text);
 		}
@@ -712,9 +713,9 @@ int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, const char *ac
 	/* one that is restoring can't be replaced */
 	if (e->current || (!e->rescue && e->sm.state != BUILTIN_ETCD_RUNNING) ||
 		(e->rescue && file && !*e->rescue_waits.text))
-		return err_set(err, -EBUSY, "etcd on this server is being changed already");
+		return err_set(err, -EBUSY, "etcd on this server is already being reconfigured");
 	if (e->rescue && !file && *e->rescue_waits.text)
-		return err_set(err, -EINPROGRESS, "%s; etcd is started as soon as that is possible",
+		return err_set(err, -EINPROGRESS, "%s; etcd will be started as soon as possible",
 			e->rescue_waits.text);
 	e->current = builtin_request_new(REQUEST_RESCUE, done, arg);
 	if (e->rescue && !file)
@@ -729,8 +730,8 @@ void builtin_etcd_end_rescue(struct builtin_etcd *e)
 {
 	if (!e->rescue)
 		return;
-	log_warning(
-		"etcd", "the rescue of this server is given up: another one was rescued meanwhile");
+	log_warning("etcd",
+		"abandoning the rescue of this server: another server was rescued in the meantime");
 	builtin_etcd_give_up(e);
 }
 

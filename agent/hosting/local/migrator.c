@@ -93,8 +93,8 @@ static int migrator_check(struct err *err, void *arg)
 	migration_list_old(env, old, sizeof(old));
 	if (*old)
 		return err_set(err, -EPERM,
-			"release 0.1 can't switch to another etcd, and runs on %s: upgrade it "
-			"there and start collectived, or delete the member",
+			"release 0.1, which runs on %s, can't switch to another etcd: upgrade it "
+			"there and start collectived, or delete the member if it is gone for good",
 			old);
 	if (keyring_behind(env->keyring) || (change && change->stage != REKEY_DONE))
 		return err_set(err, -EBUSY,
@@ -143,9 +143,8 @@ static int MUST_CHECK migration_check_conf(
 	if (!*search.names)
 		return 0;
 	return err_set(err, -EPERM,
-		"collective.conf names another etcd on %s: remove etcd.endpoints and what belongs "
-		"to "
-		"it there, and restart collectived",
+		"collective.conf on %s specifies a different etcd: remove etcd.endpoints and the "
+		"related settings there, and restart collectived",
 		search.names);
 }
 
@@ -182,8 +181,7 @@ static void migration_reach_fail(
 			ERR_TEXT_MAX, &r->why);
 	else
 		err_set(&r->why, rc,
-			"%s can't be asked whether it reaches port %d/tcp of %s, which it will "
-			"need: %s",
+			"cannot ask %s whether it can reach the required port %d/tcp on %s: %s",
 			question->name, port, own, why);
 }
 
@@ -261,7 +259,7 @@ static void migrator_end(struct migrator *m, int rc, const char *why)
 	conf_free(TAKE(m->conf));
 	m->epoch = 0;
 	if (rc < 0 && rc != -ECANCELED)
-		log_warning("etcd", "the migration to another etcd has failed: %s", text.text);
+		log_warning("etcd", "the migration to another etcd failed: %s", text.text);
 	/* its key or its etcd may be left */
 	if (m->env->member)
 		loop_timer_after(m->timer, 0);
@@ -434,13 +432,12 @@ int migrator_begin(struct migrator *m, bool own, const char *actor, const struct
 		return rc;
 	if (env->rt->identity->bundle->own_etcd == own)
 		return err_set(err, -EALREADY, "%s",
-			own ? "the collective uses the built-in etcd already"
-			    : "the collective uses an external etcd already: "
-			      "docs/reference/etcd.md "
-			      "describes how to change its addresses");
+			own ? "the collective already uses the built-in etcd"
+			    : "the collective already uses an external etcd: "
+			      "docs/reference/etcd.md describes how to change its addresses");
 	if (migrator_runs(m))
 		return err_set(err, -EBUSY,
-			"this server is moving the collective to another etcd already");
+			"this server is already moving the collective to another etcd");
 	m->ops = ops;
 	snprintf(m->actor, sizeof(m->actor), "%s", actor);
 	m->arg = arg;
@@ -506,7 +503,7 @@ static void migrator_follow(struct migrator *m, const char *sealed)
 	loop_timer_after(m->timer, LOOK_PERIOD);
 	rc = migrator_open(env, sealed, &text, &epoch, &err);
 	if (rc == 0 && epoch > env->rt->identity->bundle->epoch) {
-		peering_take_bundle(m->peering, text, "the etcd that the collective has left");
+		peering_take_bundle(m->peering, text, "the previous etcd");
 		return;
 	}
 	if (!m->refused && rc < 0)
@@ -515,9 +512,9 @@ static void migrator_follow(struct migrator *m, const char *sealed)
 			" can't be used: %s",
 			err.text);
 	else if (!m->refused)
-		log_error("etcd",
-			"the collective has left the etcd that collective.conf names: remove the "
-			"options etcd.* there, or name the present one, and restart collectived");
+		log_error("etcd", "the collective no longer uses the etcd specified in "
+				  "collective.conf: remove the etcd.* options or point them at the "
+				  "current etcd, and restart collectived");
 	m->refused = true;
 }
 
@@ -573,7 +570,8 @@ static void migrator_discard(struct migrator *m)
 		loop_timer_after(m->timer, LOOK_PERIOD);
 		return;
 	}
-	log_info("etcd", "the collective uses another etcd: the built-in one here is stopped");
+	log_info("etcd",
+		"the collective uses another etcd: stopping the built-in etcd on this server");
 	m->discards = true;
 	builtin_etcd_discard(m->etcd, migrator_on_discarded, &m->discards);
 }
@@ -589,8 +587,8 @@ static void migrator_check_moved(struct migrator *m)
 		migrator_end(m, 0, "");
 	else if (loop_now(env->rt->loop) >= m->follow_by)
 		migrator_end(m, -EINPROGRESS,
-			"the collective has moved to the other etcd, but this member does not "
-			"reach it yet: see collective show -v");
+			"the collective has moved to the other etcd, but this member cannot reach "
+			"it yet: see collective show -v");
 	else
 		loop_timer_after(m->timer, LOOK_PERIOD);
 }
@@ -598,8 +596,8 @@ static void migrator_check_moved(struct migrator *m)
 static void migrator_check_key(struct migrator *m, const struct migration_record *record)
 {
 	if (!record && m->announced)
-		migration_stop(
-			m->migration, "it was ended by command, or this member has lost its lease");
+		migration_stop(m->migration, "the migration was stopped by an administrator, or "
+					     "this member lost its lease");
 	m->announced = record != NULL;
 }
 
@@ -659,7 +657,7 @@ void migrator_detach(struct migrator *m)
 	if (lost && m->migration && migration_may_have_moved(m->migration))
 		migrator_end(m, -EINPROGRESS, MIGRATION_UNKNOWN);
 	else if (lost)
-		migrator_end(m, -ESHUTDOWN, "the membership has changed meanwhile");
+		migrator_end(m, -ESHUTDOWN, "the membership changed during the operation");
 }
 
 struct migrator *migrator_new(

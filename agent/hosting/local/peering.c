@@ -90,7 +90,7 @@ static void peering_on_bundle_written(int rc, const char *why, void *arg)
 
 	p->bundle_write = NULL;
 	if (rc < 0)
-		log_error("etcd", "the newer bundle can't be kept: %s", why);
+		log_error("etcd", "cannot save the newer bundle: %s", why);
 	if (rc < 0 || p->env->rt->stopping || p->env->busy(p->env->arg)) {
 		builtin_etcd_go_on(p->etcd);
 		return;
@@ -107,7 +107,7 @@ static void peering_on_endpoints_written(int rc, const char *why, void *arg)
 
 	p->bundle_write = NULL;
 	if (rc < 0)
-		log_error("etcd", "the newer endpoints can't be kept: %s", why);
+		log_error("etcd", "cannot save the newer endpoints: %s", why);
 }
 
 /* Nothing has to be interrupted if etcd and the keys are the same: the client gets other endpoints. */
@@ -145,7 +145,7 @@ void peering_take_bundle(struct peering *p, const char *text, const char *from)
 		builtin_etcd_end_rescue(p->etcd);
 	if (p->env->busy(p->env->arg))
 		return;
-	log_info("etcd", "%s has a newer bundle: this member switches to it", from);
+	log_info("etcd", "%s has a newer bundle: switching to it", from);
 	in_use = peering_use_later_endpoints(p, later);
 	/* others may not have read yet that the collective has moved to an etcd that is configured */
 	if (later->epoch != p->env->rt->identity->bundle->epoch && later->own_etcd)

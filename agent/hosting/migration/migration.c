@@ -87,7 +87,7 @@ static void migration_remains(struct migration *m, const char *what, const char 
 {
 	struct err before = m->why;
 
-	log_warning("etcd", "the migration has ended, but %s: %s", what, why);
+	log_warning("etcd", "the migration stopped, but %s: %s", what, why);
 	err_set(&m->why, m->rc, "%s; %s (%s)", before.text, what, why);
 }
 
@@ -156,7 +156,7 @@ static void migration_on_transferred(
 		return;
 	}
 	log_info("etcd",
-		"%zu keys are in both etcds at revision %" PRId64 ", %zu of them written now",
+		"%zu keys are in both etcds at revision %" PRId64 ", %zu of them newly written",
 		result->keys, result->revision, result->changed);
 	if (m->step == MIGRATION_COPYING) {
 		transfer_free(TAKE(m->transfer));
@@ -187,8 +187,8 @@ static void migration_transfer(struct migration *m)
 	transfer_free(TAKE(m->transfer));
 	if (m->transfers++ == TRANSFERS_MAX)
 		migration_undo(m, -ETIMEDOUT,
-			"the keys in the present etcd keep changing: see who writes to it "
-			"(collective etcdctl watch --prefix /)");
+			"the keys in the current etcd keep changing: find out what is writing to "
+			"it (collective etcdctl watch --prefix /)");
 	else
 		m->transfer = transfer_new(&config);
 }

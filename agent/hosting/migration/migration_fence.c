@@ -96,7 +96,7 @@ static bool fence_has_moved(const struct migration_fence *f, const struct etcd_k
 static int fence_lost(struct err *err)
 {
 	return err_set(err, -ECANCELED,
-		"the migration was ended by command, or this member has lost its lease meanwhile");
+		"the migration was stopped by an administrator, or this member lost its lease");
 }
 
 static void fence_on_changed(int rc, const char *why, int64_t revision, void *arg)
@@ -135,11 +135,11 @@ static int fence_judge_take(const struct etcd_reply *reply, struct err *err, voi
 	struct migration_record there = {.id = ""};
 
 	if (fence_read(reply, 1))
-		return err_set(err, -EALREADY, "the collective has moved to another etcd already");
+		return err_set(err, -EALREADY, "the collective has already moved to another etcd");
 	if (!kv && f->repeated)
 		return err_set(err, -EIO,
-			"etcd did not confirm the start of the migration, or it was ended by "
-			"command");
+			"etcd did not confirm the start of the migration, or an administrator "
+			"stopped it");
 	f->asked = false;
 	if (!kv)
 		return 1;
@@ -150,8 +150,8 @@ static int fence_judge_take(const struct etcd_reply *reply, struct err *err, voi
 	if (migration_record_decode(&there, kv->value, kv->value_len, NULL) < 0)
 		there.by[0] = '\0';
 	return err_set(err, -EBUSY,
-		"%s is moving the collective to another etcd already; collective migrate stop ends "
-		"that",
+		"%s is already moving the collective to another etcd; to cancel, run: collective "
+		"migrate stop",
 		*there.by ? there.by : "another member");
 }
 
@@ -205,7 +205,7 @@ static void fence_on_records(const struct etcd_result *result, void *arg)
 	if (!etcd_txn_writes(txn))
 		fence_end(f, 0, "");
 	else if (f->rounds++ == ROUNDS_MAX)
-		fence_end(f, -ETIMEDOUT, "the registry of members keeps changing");
+		fence_end(f, -ETIMEDOUT, "the member registry keeps changing");
 	else
 		f->call =
 			etcd_commit(member_etcd(f->config.member), txn, NULL, fence_on_written, f);
@@ -296,7 +296,7 @@ static int fence_judge_leave(const struct etcd_reply *reply, struct err *err, vo
 		return 0;
 	if (moved || !key || key->create_revision != f->create)
 		return fence_lost(err);
-	return err_set(err, -EAGAIN, "something was written meanwhile");
+	return err_set(err, -EAGAIN, "a key was written during the migration");
 }
 
 /* A key that was deleted since has no revision to compare. The answer has two numbers for each folder: then, and now. */
@@ -314,7 +314,7 @@ static void fence_on_counted(const struct etcd_result *result, void *arg)
 	if (result->outcome != ETCD_OK)
 		fence_end(f, -EIO, result->text);
 	else if (!same)
-		fence_end(f, -EAGAIN, "something was deleted meanwhile");
+		fence_end(f, -EAGAIN, "a key was deleted during the migration");
 	else
 		f->change = change_new(f->config.loop, member_etcd(f->config.member),
 			LEAVE_TIMEOUT + f->allowance, &ops, f);
@@ -362,7 +362,7 @@ static int fence_judge_release(const struct etcd_reply *reply, struct err *err, 
 
 	if (fence_has_moved(f, moved))
 		return err_set(
-			err, -EALREADY, "the collective has moved to the other etcd already");
+			err, -EALREADY, "the collective has already moved to the other etcd");
 	if (moved || !fence_has(f, key))
 		return 0;
 	/* the key was taken, and the answer did not arrive */

@@ -44,7 +44,8 @@ static int target_check_version(const struct migration_target *t, struct err *er
 
 		if (*e->version && etcd_version_is_older(e->version, OLDEST))
 			return err_set(err, -EPROTONOSUPPORT,
-				"%s is etcd %s, and 3.4 or later is needed", e->url, e->version);
+				"%s runs etcd %s, but 3.4 or later is required", e->url,
+				e->version);
 	}
 	return 0;
 }
@@ -90,8 +91,8 @@ static int target_judge(const struct etcd_reply *reply, struct err *err, void *a
 		}
 	}
 	return err_set(err, -EEXIST,
-		"the new etcd has keys below %s already: use one that has none, or remove them "
-		"there with: etcdctl del --prefix %s",
+		"the new etcd already has keys below %s: use an empty etcd, or remove them there "
+		"with: etcdctl del --prefix %s",
 		t->ec->prefix, t->ec->prefix);
 }
 
@@ -143,7 +144,7 @@ static int target_judge_recorded(const struct etcd_reply *reply, struct err *err
 
 	if (reply->n_ops && reply->ops[0].n_kvs && reply->ops[0].kvs->mod_revision == t->mine)
 		return 0;
-	return err_set(err, -ESTALE, "%s was changed meanwhile", t->origin);
+	return err_set(err, -ESTALE, "%s was modified concurrently", t->origin);
 }
 
 static void target_on_recorded(int rc, const char *why, int64_t revision UNUSED, void *arg)

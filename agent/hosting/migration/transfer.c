@@ -135,7 +135,7 @@ static void transfer_on_committed(const struct etcd_result *result, void *arg)
 
 	t->call = NULL;
 	if (result->outcome == ETCD_COMPARE_FAILED && !transfer_is_guarded(t, result->reply)) {
-		transfer_fail(t, "another program has removed keys in the new etcd");
+		transfer_fail(t, "another program removed keys from the new etcd");
 		return;
 	}
 	if (result->rebuild) {

@@ -193,7 +193,7 @@ static void peers_call_on_patience(void *arg)
 	if (call->rc < 0)
 		peers_call_end(call, call->rc, why.text);
 	else
-		peers_call_end(call, -ETIMEDOUT, "it did not answer in time");
+		peers_call_end(call, -ETIMEDOUT, "the request timed out");
 }
 
 /* Ends it from the loop with this error. */
@@ -247,7 +247,7 @@ static void peers_call_report(struct peers_call *call, int rc, const char *why)
 void peers_cancel(struct peers_call *call)
 {
 	if (call)
-		peers_call_free(call, "it was cancelled");
+		peers_call_free(call, "the request was cancelled");
 }
 
 /* ---- the state of a member ---- */
@@ -259,7 +259,7 @@ static void peers_on_state(struct peers_call *call, int rc, const char *why)
 
 	if (rc == 0 && (rc = peers_state_decode(
 				&state, buf_cstr(call->answer), call->answer->len, &err)) < 0) {
-		err_wrap(&err, rc, "its answer is not a member's state");
+		err_wrap(&err, rc, "the response is not a member's state");
 		why = err.text;
 	}
 	call->state_done(rc, why, rc < 0 ? NULL : &state, call->arg);
@@ -285,14 +285,13 @@ static void peers_on_snapshots(struct peers_call *call, int rc, const char *why)
 
 	if (rc == -EREMOTEIO && strstr(why, PEERS_UNKNOWN)) {
 		rc = -EOPNOTSUPP;
-		why = "it runs collectived 0.2.0, which can't be asked (collective rescue "
-		      "--snapshot "
-		      "lists them there)";
+		why = "it runs collectived 0.2.0, which does not support this request (collective "
+		      "rescue --snapshot lists them there)";
 	} else if (rc == 0 &&
 		   (json_parse(buf_cstr(call->answer), call->answer->len, &files, NULL) < 0 ||
 			   !json_is_array(files))) {
 		rc = -EREMOTEIO;
-		why = "its answer is not a list of snapshots";
+		why = "the response is not a list of snapshots";
 	}
 	call->list_done(rc, why, rc < 0 ? NULL : files, call->arg);
 }
@@ -394,7 +393,7 @@ static void peers_on_bundle(struct peers_call *call, int rc, const char *why)
 		return;
 	rc = bundle_parse(&bundle, call->answer->data, call->answer->len, &err);
 	if (rc == 0 && !text_eq(bundle->id, own_bundle(peers)->id))
-		rc = err_set(&err, -EINVAL, "it is the bundle of another collective");
+		rc = err_set(&err, -EINVAL, "it belongs to another collective");
 	if (rc < 0)
 		log_warning("etcd", "the bundle of %s can't be used: %s", call->member, err.text);
 	else if (peers_needs(peers, bundle))
@@ -672,7 +671,7 @@ static void peers_on_kept(int rc, const char *why, void *arg)
 	struct peers_served *served = arg;
 
 	if (rc < 0)
-		log_warning("etcd", "cannot keep a snapshot of %s: %s", served->member, why);
+		log_warning("etcd", "cannot store a snapshot from %s: %s", served->member, why);
 	peers_served_end(served, rc < 0 ? why : NULL);
 }
 
@@ -726,7 +725,7 @@ static void peers_on_read(int rc, const char *why, const char *digest, void *arg
 static void peers_on_sent(struct peers_call *call, int rc, const char *why)
 {
 	if (rc == 0 && call->reading)
-		peers_call_report(call, -EPROTO, "it took only a part of the snapshot");
+		peers_call_report(call, -EPROTO, "the receiver accepted only part of the snapshot");
 	else
 		peers_call_report(call, rc, why);
 }
@@ -769,7 +768,7 @@ struct peers_call *peers_send_snapshot(struct peers *peers, const char *member, 
 
 static void peers_served_on_patience(void *arg)
 {
-	peers_served_end(arg, "it took too long");
+	peers_served_end(arg, "the transfer timed out");
 }
 
 static const struct link_stream_ops served_ops = {.closed = peers_served_on_closed};
@@ -823,7 +822,7 @@ static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, c
 	link_stream_take(stream, &served_ops, NULL);
 	if (text)
 		rc = link_stream_send(stream, text, strlen(text));
-	link_stream_finish(stream, rc < 0 ? "the answer can't be sent" : NULL);
+	link_stream_finish(stream, rc < 0 ? "cannot send the response" : NULL);
 	return 0;
 }
 
@@ -859,7 +858,7 @@ static void peers_send_state(struct peers_served *served, const struct peers_sta
 	CLEANUP(freep) char *text = peers_state_encode(state);
 	int rc = link_stream_send(served->stream, text, strlen(text));
 
-	peers_served_end(served, rc < 0 ? "the answer can't be sent" : NULL);
+	peers_served_end(served, rc < 0 ? "cannot send the response" : NULL);
 }
 
 /* Without an answer a rescue would take this member for lost. */
@@ -932,7 +931,7 @@ static int peers_serve_reach(struct peers *peers, struct link_stream *stream, co
 	if (port < 1 || port > UINT16_MAX ||
 		!peers->config.known(address, (int)port, peers->config.arg))
 		return err_set(err, -EACCES,
-			"%s knows no member with port %lld at '%s', and tries no others",
+			"%s has no member with port %lld at '%s', and probes only members",
 			peers->config.rt->identity->name, (long long)port,
 			text_printable(address, strlen(address), shown));
 	served = peers_served_new(peers, stream, member);
@@ -968,10 +967,11 @@ static int peers_serve_snapshot(struct peers *peers, struct link_stream *stream,
 	if (rc < 0)
 		return rc;
 	if (size < 1 || (uint64_t)size > SNAPSHOT_MAX)
-		return err_set(err, -EFBIG, "a snapshot has 1 byte to %llu GiB, not %lld bytes",
+		return err_set(err, -EFBIG,
+			"invalid snapshot size: expected 1 byte to %llu GiB, got %lld bytes",
 			(unsigned long long)(SNAPSHOT_MAX >> 30), (long long)size);
 	if (peers_is_receiving(peers, member))
-		return err_set(err, -EBUSY, "%s is receiving another snapshot of %s",
+		return err_set(err, -EBUSY, "%s is already receiving a snapshot from %s",
 			peers->config.rt->identity->name, member);
 	served = peers_served_new(peers, stream, member);
 	config.arg = served;
@@ -991,7 +991,7 @@ static void peers_on_listed(int rc, const char *why, const json *files, void *ar
 	served->listing = NULL;
 	if (rc == 0 && (json_print(files, &text) < 0 ||
 			       link_stream_send(served->stream, text.data, text.len) < 0))
-		peers_served_end(served, "the answer can't be sent");
+		peers_served_end(served, "cannot send the response");
 	else
 		peers_served_end(served, rc < 0 ? why : NULL);
 }
@@ -1044,9 +1044,9 @@ int peers_accept(struct peers *peers, struct link_stream *stream, const char *me
 	if (rc < 0)
 		return rc;
 	if (!may_change)
-		return err_set(err, -EACCES, "%s may only read", client);
+		return err_set(err, -EACCES, "%s has read-only access", client);
 	if (peers_count_served(peers) >= SERVED_MAX)
-		return err_set(err, -EBUSY, "%s has %d requests of members to answer already",
+		return err_set(err, -EBUSY, "%s is already handling %d requests from members",
 			peers->config.rt->identity->name, SERVED_MAX);
 	for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
 		if (text_eq(ask, questions[i].ask))

@@ -51,7 +51,7 @@ static int read_numbers(struct peers_state *ret, const json *value, struct err *
 	if (rc < 0)
 		return rc;
 	if (epoch < 0 || epoch > INT32_MAX || ret->revision < 0 || ret->quorum_age < 0)
-		return err_set(err, -ERANGE, "a number in it is out of range");
+		return err_set(err, -ERANGE, "a number is out of range");
 	ret->epoch = (unsigned)epoch;
 	return 0;
 }
@@ -74,7 +74,7 @@ static int read_disk(struct peers_state *ret, const json *disk, struct err *err)
 		return rc;
 	if (ret->cache < 0 || ret->file_revision < 0 || ret->room < 0 ||
 		strlen(file) >= sizeof(ret->file))
-		return err_set(err, -ERANGE, "a value in it is out of range");
+		return err_set(err, -ERANGE, "a value is out of range");
 	snprintf(ret->file, sizeof(ret->file), "%s", file);
 	ret->from_disk = true;
 	return 0;

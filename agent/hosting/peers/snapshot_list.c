@@ -164,7 +164,7 @@ int snapshot_verify(int fd, bool (*progress)(size_t bytes, void *arg), void *arg
 	off_t len;
 
 	if (fstat(fd, &st) < 0 || st.st_size % SNAPSHOT_PAGE != SNAPSHOT_CHECKSUM)
-		return err_set(err, -EBADMSG, "it is damaged (its end is missing)");
+		return err_set(err, -EBADMSG, "it is damaged (truncated)");
 	len = st.st_size - SNAPSHOT_CHECKSUM;
 	piece = xmalloc(SNAPSHOT_PIECE);
 	digest = digest_new();
@@ -184,7 +184,7 @@ int snapshot_verify(int fd, bool (*progress)(size_t bytes, void *arg), void *arg
 	expected = hex_encode(piece, SNAPSHOT_CHECKSUM);
 	return text_eq(found, expected)
 		       ? 0
-		       : err_set(err, -EBADMSG, "it is damaged (its checksum is wrong)");
+		       : err_set(err, -EBADMSG, "it is damaged (checksum mismatch)");
 }
 
 /* A node exists while its key `groups` does. The built-in etcd holds one collective, so the prefix does not matter. */

@@ -40,7 +40,7 @@ static int reading_run(void *data, struct err *err)
 		if (n < 0 && errno != EINTR)
 			return err_errno(err, -errno, "the snapshot can't be read");
 		if (n == 0)
-			return err_set(err, -EIO, "the snapshot has become shorter");
+			return err_set(err, -EIO, "the snapshot was truncated while being read");
 		if (n > 0)
 			r->len += (size_t)n;
 	}

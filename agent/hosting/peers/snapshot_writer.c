@@ -83,8 +83,8 @@ static int arrival_check_space(const struct arrival *a, struct err *err)
 	if (left >= (uint64_t)fs.f_blocks * unit / 20 + a->size)
 		return 0;
 	return err_set(err, -ENOSPC,
-		"a snapshot of %llu MiB does not fit into %s, where %llu MiB are free and a "
-		"twentieth of the disk must stay free",
+		"not enough space for a snapshot of %llu MiB in %s: %llu MiB available, and 5%% of "
+		"the disk must stay free",
 		(unsigned long long)(a->size >> 20), a->folder, (unsigned long long)(left >> 20));
 }
 
@@ -104,7 +104,7 @@ static int arrival_begin(void *data, struct err *err)
 	a->fd = openat(a->dir, a->temp, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (a->fd < 0 || fstat(a->dir, &st) < 0 ||
 		(geteuid() == 0 && fchown(a->fd, st.st_uid, st.st_gid) < 0))
-		return err_errno(err, -errno, "cannot make a file in %s", a->folder);
+		return err_errno(err, -errno, "cannot create a file in %s", a->folder);
 	return 0;
 }
 
@@ -129,10 +129,10 @@ static int arrival_end(void *data, struct err *err)
 
 	digest_end(a->digest, found);
 	if (a->at != a->size && !a->estimate)
-		return err_set(err, -EPROTO, "%llu of %llu bytes of the snapshot have arrived",
+		return err_set(err, -EPROTO, "incomplete snapshot: received %llu of %llu bytes",
 			(unsigned long long)a->at, (unsigned long long)a->size);
 	if (step->data && !text_eq(found, step->data))
-		return err_set(err, -EBADMSG, "the snapshot was damaged on its way: send it again");
+		return err_set(err, -EBADMSG, "the snapshot was damaged in transit: send it again");
 	/* A snapshot that comes from etcd must be intact before it displaces an older one. */
 	if (!step->data && snapshot_verify(a->fd, NULL, NULL, err) < 0)
 		return -EBADMSG;

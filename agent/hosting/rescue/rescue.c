@@ -73,7 +73,7 @@ static void rescue_say(struct rescue *r, const char *step)
 /* For a step that must not be left out. */
 static void rescue_retry(struct rescue *r, const char *what, const char *why)
 {
-	err_set(&r->step, 0, "%s: %s; it is tried again", what, why);
+	err_set(&r->step, 0, "%s: %s; will retry", what, why);
 	log_error("etcd", "%s", r->step.text);
 	loop_timer_after(r->timer, START_PAUSE);
 }
@@ -117,7 +117,7 @@ static void rescue_on_undone(int rc, const char *why, void *arg)
 	r->job = NULL;
 	/* a plan that is left would be carried out later */
 	if (rc < 0)
-		rescue_retry(r, "the former data can't be put back", why);
+		rescue_retry(r, "cannot roll back to the previous data", why);
 	else
 		rescue_end(r, r->rc, r->why.text);
 }
@@ -178,7 +178,7 @@ static void rescue_on_former_files(int rc, const char *why, void *arg)
 	struct rescue *r = arg;
 
 	if (rc < 0)
-		rescue_retry(r, "the former configuration of etcd can't be written", why);
+		rescue_retry(r, "cannot write the previous etcd configuration", why);
 	else
 		rescue_put_back(r);
 }
@@ -196,7 +196,7 @@ static void rescue_write_former_files(struct rescue *r)
 static void rescue_undo(struct rescue *r, int rc, const char *why)
 {
 	r->rc = err_set(&r->why, rc, "%s", why);
-	rescue_say(r, "putting the former data back");
+	rescue_say(r, "rolling back to the previous data");
 	loop_timer_after(r->timer, 0);
 }
 
@@ -206,7 +206,7 @@ static void rescue_on_rejected(int rc, const char *why, void *arg)
 
 	r->rejects = rc < 0;
 	if (rc < 0)
-		rescue_retry(r, "the restored data can't be moved away", why);
+		rescue_retry(r, "cannot move the restored data out of the way", why);
 	else
 		rescue_write_former_files(r);
 }
@@ -235,7 +235,7 @@ static void rescue_on_committed(int rc, const char *why, void *arg)
 		rescue_end(r, 0, "");
 	else
 		rescue_wait(r,
-			"the data are restored, but the settings for the new etcd can't be saved",
+			"the data was restored, but the settings for the new etcd can't be saved",
 			why);
 }
 
@@ -257,7 +257,7 @@ static void rescue_on_started(int rc, const char *why, void *arg)
 	struct rescue *r = arg;
 
 	if (rc < 0) {
-		rescue_wait(r, "the data are restored, but etcd can't be started", why);
+		rescue_wait(r, "the data was restored, but etcd can't be started", why);
 	} else if (rescue_find_obstacle(r, true)) {
 		rescue_go_on(r);
 	} else {
@@ -304,7 +304,7 @@ static void rescue_on_set_aside(int rc, const char *why, void *arg)
 		rescue_go_on(r);
 	} else if (file_exists(aside)) {
 		/* what is to be set aside was restored, and its etcd may still run */
-		rescue_wait(r, "the etcd of the former attempt can't be stopped", why);
+		rescue_wait(r, "cannot stop the etcd from the previous attempt", why);
 	} else {
 		rescue_undo(r, rc, why);
 	}
@@ -323,7 +323,7 @@ static void rescue_on_verified(int rc, const char *why, const struct source_fact
 	} else if (rc == -EAGAIN) {
 		loop_timer_after(r->timer, START_PAUSE);
 	} else {
-		text = xasprintf("the restored data were not used: %s", why);
+		text = xasprintf("the restored data was not used: %s", why);
 		r->rejects = true;
 		rescue_undo(r, rc, text);
 	}
@@ -381,7 +381,7 @@ static void rescue_go_on(struct rescue *r)
 	} else if (restored) {
 		rescue_start(r, &facts);
 	} else if (!r->stopped) {
-		rescue_say(r, "waiting for the former etcd to stop");
+		rescue_say(r, "waiting for the old etcd to stop");
 		rc = local_etcd_set_aside(local,
 			rescue_has_leftovers(r, facts.files->owner) ? NULL : r->plan.aside,
 			rescue_on_set_aside, r, &err);
@@ -443,7 +443,7 @@ static void rescue_on_checked(int rc, const char *why, const struct source_facts
 	r->plan.checked = facts->hashed;
 	r->plan.revision = facts->revision;
 	log_warning("etcd",
-		"etcd is replaced by command: a new one begins with %s at revision %" PRId64,
+		"replacing etcd as requested: the new cluster starts from %s at revision %" PRId64,
 		r->plan.file, r->plan.revision);
 	writes = writes_new();
 	rescue_plan_write(writes, &r->plan, r->config.rt->conf->paths.config_dir);
@@ -471,7 +471,7 @@ static void rescue_on_begin(void *arg)
 	}
 	r->follows = *r->plan.file;
 	if (r->follows && !r->file) {
-		log_info("etcd", "the interrupted rescue of etcd continues");
+		log_info("etcd", "resuming the interrupted rescue of etcd");
 		/* another network may be there first */
 		if (address_is_here(r->plan.address)) {
 			free(r->address);
@@ -488,13 +488,13 @@ static void rescue_on_begin(void *arg)
 		r->plan.cluster_id = facts.cluster_id;
 		r->plan.id = facts.id;
 	}
-	rescue_say(r, "checking the data that are to be restored");
+	rescue_say(r, "checking the data to be restored");
 	/* the database is enough: a restore does not read the log */
 	if (r->file || facts.data || file_exists(database))
 		rescue_check(r, r->file ? r->file : SOURCE_OWN, 0, rescue_on_checked);
 	else
 		rescue_end(r, -ENODATA,
-			"this server has no data of etcd: see collective rescue --snapshot");
+			"this server has no etcd data: see collective rescue --snapshot");
 }
 
 static void rescue_on_first(void *arg)

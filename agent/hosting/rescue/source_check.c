@@ -116,7 +116,8 @@ static int check_run(void *data, struct err *err)
 	if (rc < 0)
 		return err_wrap(err, rc, "%s can't be restored", c->path);
 	if (!own && geteuid() == 0 && fchown(fd, folder.st_uid, folder.st_gid) < 0)
-		return err_errno(err, -errno, "cannot give %s to the user of etcd", c->path);
+		return err_errno(
+			err, -errno, "cannot change the owner of %s to the etcd user", c->path);
 	c->facts.size = st.st_size;
 	c->facts.hashed = st.st_size % PAGE_MIN == HASH_SIZE;
 	return 0;
@@ -159,8 +160,8 @@ static int check_member(const struct check *c, struct err *err)
 			c->path);
 	if (rc < 0 || !text_eq(record.key, identity->key_hash))
 		return err_set(err, -EPERM,
-			"this server is not a member in %s: run the command on a server that was "
-			"one at that time, or " OTHER_WAY,
+			"this server is not a member in %s: run the command on a server that was a "
+			"member at the time, or " OTHER_WAY,
 			c->path);
 	return 0;
 }
@@ -178,8 +179,8 @@ static int check_judge(const struct check *c, struct err *err)
 		return err_set(err, -ENODATA, "%s has no collective below %s", c->path, c->prefix);
 	if (!text_eq(record.id, own))
 		return err_set(err, -EXDEV,
-			"%s is from another collective (%s, not %s): collective restore can bring "
-			"its nodes into a running one",
+			"%s is from another collective (%s, not %s): collective restore can import "
+			"its nodes into a running collective",
 			c->path, text_printable(record.id, strlen(record.id), shown), own);
 	if (c->facts.revision < c->config.revision)
 		return err_set(err, -ERANGE,

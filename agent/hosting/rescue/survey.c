@@ -120,7 +120,7 @@ int survey_check(const struct survey *s, struct err *err)
 
 		if (one->answers && one->state.epoch > s->at[0].state.epoch)
 			return err_set(err, -EPERM,
-				"%s already belongs to a newer etcd: this server joins it "
+				"%s already belongs to a newer etcd: this server will join it "
 				"automatically",
 				one->name);
 	}
@@ -128,8 +128,8 @@ int survey_check(const struct survey *s, struct err *err)
 		return 0;
 	survey_names(s, can_vote, names);
 	return err_set(err, -EPERM,
-		"%u of the %u voters of etcd are up and have their data (%s), and that is enough: "
-		"make sure that etcd runs on them (collective show -v, journalctl -u "
+		"%u of the %u etcd voters are up and have their data (%s), which is enough for "
+		"quorum: make sure that etcd is running on them (collective show -v, journalctl -u "
 		"collectived-etcd)",
 		tally.there, tally.voters, names);
 }
@@ -155,7 +155,7 @@ int survey_check_lost(const struct survey *s, const json *named, struct err *err
 		return 0;
 	survey_names(s, is_lost, names);
 	return err_set(err, -EINVAL,
-		*names ? "the servers whose etcd does not answer are: %s; name exactly these"
-		       : "etcd answers on all servers%s: none is lost",
+		*names ? "etcd is not responding on: %s; specify exactly these servers"
+		       : "etcd is responding on all servers%s: none is lost",
 		names);
 }

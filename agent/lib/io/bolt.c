@@ -58,7 +58,7 @@ static int bolt_read(const struct bolt *file, void *to, size_t len, uint64_t off
 		if (n < 0 && errno != EINTR)
 			return err_errno(file->err, -errno, "it can't be read");
 		if (n == 0)
-			return bolt_damaged(file, "its end is missing");
+			return bolt_damaged(file, "truncated");
 		if (n > 0)
 			at += (size_t)n;
 	}
@@ -99,9 +99,9 @@ int bolt_open(struct bolt *file)
 			file->meta = meta;
 	}
 	if (!file->meta.magic)
-		return err_set(file->err, -EBADMSG, "it is not a snapshot or database of etcd");
+		return err_set(file->err, -EBADMSG, "it is not an etcd snapshot or database");
 	if (file->meta.pages > (uint64_t)st.st_size / file->meta.page_size)
-		return bolt_damaged(file, "its end is missing");
+		return bolt_damaged(file, "truncated");
 	return 0;
 }
 
@@ -155,7 +155,7 @@ static int walk_tree(struct bolt_walk *walk, uint64_t id, unsigned depth)
 	int rc;
 
 	if (id < 2 || id >= file->meta.pages || depth > DEPTH_MAX)
-		return bolt_damaged(file, "a page refers to an invalid one");
+		return bolt_damaged(file, "invalid page reference");
 	rc = bolt_read(file, &header, sizeof(header), id * size);
 	if (rc < 0)
 		return rc;

@@ -144,14 +144,14 @@ static void child_explain_end(
 		result->rc = err_set(err, -ENOEXEC, "cannot run %s: %s", c->program,
 			exec_error(c->program, number, text));
 	} else if (c->timed_out) {
-		result->rc = err_set(err, -ETIMEDOUT, "%s did not end within %s and was stopped",
+		result->rc = err_set(err, -ETIMEDOUT, "%s timed out after %s and was stopped",
 			c->program, num_format_duration(c->timeout, duration));
 	} else if (info->si_code != CLD_EXITED) {
-		result->rc = err_set(err, -ECHILD, "%s was ended by signal %d (%s)", c->program,
+		result->rc = err_set(err, -ECHILD, "%s was killed by signal %d (%s)", c->program,
 			info->si_status, strsignal(info->si_status));
 	} else if (info->si_status) {
 		result->rc = err_set(
-			err, -ECHILD, "%s ended with status %d", c->program, info->si_status);
+			err, -ECHILD, "%s exited with status %d", c->program, info->si_status);
 	}
 }
 

@@ -35,8 +35,7 @@ const char *exec_error(const char *program, int number, char text[EXEC_ERROR_MAX
 		snprintf(text, EXEC_ERROR_MAX,
 			"its first line has a Windows line ending: sed -i 's/\\r$//' %s", program);
 	else if (len > 2)
-		snprintf(text, EXEC_ERROR_MAX,
-			"the interpreter that its first line names does not exist: %s",
+		snprintf(text, EXEC_ERROR_MAX, "the interpreter in its #! line does not exist: %s",
 			text_printable(line + 2, len - 2, shown));
 	else
 		snprintf(text, EXEC_ERROR_MAX, "its interpreter does not exist");

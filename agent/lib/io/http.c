@@ -144,7 +144,7 @@ static int set_headers(struct curl_slist **ret, const char *const *headers)
 #define SET(option, value)                                                                         \
 	do {                                                                                       \
 		if (curl_easy_setopt(easy, option, value) != CURLE_OK)                             \
-			return err_set(err, -EINVAL, "libcurl does not take %s", #option);         \
+			return err_set(err, -EINVAL, "cannot set libcurl option %s", #option);     \
 	} while (0)
 
 /* libcurl replaces the minimum of the system's policy by its own. OpenSSL reads the policy once for a process. */
@@ -192,7 +192,7 @@ static int MUST_CHECK http_setup(CURL *easy, const struct http_options *options,
 	struct curl_slist **ret_headers, struct err *err)
 {
 	if (set_headers(ret_headers, options->headers) < 0)
-		return err_set(err, -ENOMEM, "no memory for the headers");
+		return err_set(err, -ENOMEM, "out of memory for the headers");
 	SET(CURLOPT_HTTPHEADER, *ret_headers);
 	SET(CURLOPT_URL, options->url);
 	SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -336,8 +336,9 @@ static void request_finish(struct http_request *r)
 	struct err err = {0};
 
 	if (r->too_large)
-		response.rc = err_set(&err, -EMSGSIZE, "the answer of %s is larger than %zu bytes",
-			r->url.endpoint, r->body.max);
+		response.rc =
+			err_set(&err, -EMSGSIZE, "the response from %s is larger than %zu bytes",
+				r->url.endpoint, r->body.max);
 	else if (r->code != CURLE_OK)
 		response.rc = http_explain(r->easy, r->code, r->error, r->url.endpoint, &tls, &err);
 	if (response.rc < 0)
@@ -363,7 +364,7 @@ static bool request_deliver(struct http_request *r)
 	}
 	r->busy--;
 	if (rc < 0) {
-		err_errno(&err, rc, "the stream from %s was given up", r->url.endpoint);
+		err_errno(&err, rc, "the stream from %s was aborted", r->url.endpoint);
 		request_fail(r, rc, err.text);
 		return false;
 	}
@@ -381,7 +382,7 @@ static int request_launch(struct http_request *r, struct err *err)
 
 	r->addresses = r->host ? http_host_addresses(r->host) : NULL;
 	if (curl_easy_setopt(r->easy, CURLOPT_RESOLVE, r->addresses) != CURLE_OK)
-		return err_set(err, -EIO, "libcurl does not take addresses");
+		return err_set(err, -EIO, "cannot pass the resolved addresses to libcurl");
 	rc = http_setup_times(r->easy, r->timeout ? usec_max(r->timeout - waited, 1) : 0,
 		usec_max(r->connect_timeout - waited, 1), err);
 	if (rc == 0)
@@ -607,7 +608,7 @@ static int request_setup(
 		curl_easy_setopt(r->easy, CURLOPT_ERRORBUFFER, r->error) != CURLE_OK ||
 		curl_easy_setopt(r->easy, CURLOPT_WRITEFUNCTION, http_on_body) != CURLE_OK ||
 		curl_easy_setopt(r->easy, CURLOPT_WRITEDATA, r) != CURLE_OK)
-		return err_set(err, -ENOMEM, "no memory for it");
+		return err_set(err, -ENOMEM, "out of memory");
 	return http_setup(r->easy, options, &r->headers, err);
 }
 

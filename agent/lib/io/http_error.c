@@ -21,20 +21,21 @@ static const struct {
 	const char *part; /* to be found in libcurl's error buffer */
 	const char *meaning;
 } tls_reasons[] = {
-	{"alert certificate required", "the server wants a client certificate and none is set"},
-	{"alert handshake failure", "the server refused the handshake (it may want a client "
-				    "certificate)"},
-	{"alert bad certificate", "the server refused our client certificate (or wants one)"},
-	{"alert unknown ca", "the server does not know the CA of our client certificate"},
+	{"alert certificate required",
+		"the server requires a client certificate, but none is configured"},
+	{"alert handshake failure",
+		"the server refused the handshake (it may require a client certificate)"},
+	{"alert bad certificate", "the server refused our client certificate (or requires one)"},
+	{"alert unknown ca", "the server does not trust the CA of our client certificate"},
 	{"alert certificate expired", "the server says that our client certificate has expired"},
 	{"alert certificate revoked", "the server says that our client certificate is revoked"},
 	{"alert certificate unknown", "the server refused our client certificate"},
 	{"alert unsupported certificate",
 		"the server refused our client certificate as unsuitable"},
-	{"alert decrypt error", "the server cannot verify our client certificate (is it of another "
-				"CA of the same name?)"},
+	{"alert decrypt error", "the server cannot verify our client certificate (was it issued by "
+				"another CA with the same name?)"},
 	{"alert access denied", "the server refused our client certificate"},
-	{"alert protocol version", "the server speaks no TLS version that is accepted here"},
+	{"alert protocol version", "the server supports none of the allowed TLS versions"},
 	{"wrong version number", "the server does not speak TLS on this port (http:// instead of "
 				 "https://?)"},
 	{"packet length too long", "the server does not speak TLS on this port (http:// instead of "
@@ -145,7 +146,7 @@ static int explain_own_files(
 				files[i], endpoint, strerror(errno));
 	}
 	if (code == CURLE_SSL_CACERT_BADFILE)
-		return err_set(err, -EPROTO, "%s, set as the CA of %s, holds no certificate in PEM",
+		return err_set(err, -EPROTO, "%s, set as the CA of %s, contains no PEM certificate",
 			ca_name(tls), endpoint);
 	return err_set(err, -EPROTO,
 		"the client certificate %s and key %s, set for %s, cannot be used (both must be "
@@ -183,10 +184,10 @@ static int explain_lost(
 	 * tried before. */
 	if (code == CURLE_GOT_NOTHING)
 		return err_set(
-			err, -ECONNRESET, "%s closed the connection without an answer", endpoint);
+			err, -ECONNRESET, "%s closed the connection without responding", endpoint);
 	if (code == CURLE_PARTIAL_FILE)
-		return err_set(
-			err, -ECONNRESET, "%s closed the connection within its answer", endpoint);
+		return err_set(err, -ECONNRESET,
+			"%s closed the connection in the middle of the response", endpoint);
 	return err_set(err, map_errno(number, -ECONNRESET), "connection to %s lost: %s", endpoint,
 		number ? strerror(number) : shown);
 }
@@ -199,7 +200,8 @@ int http_explain_unknown(const char *why, usec_t waited, const char *endpoint, s
 		return err_set(
 			err, -ENOENT, "cannot resolve the host name in %s: %s", endpoint, why);
 	num_format_duration(waited, duration);
-	return err_set(err, -ETIMEDOUT, "no address for %s within %s", endpoint, duration);
+	return err_set(
+		err, -ETIMEDOUT, "name resolution for %s timed out after %s", endpoint, duration);
 }
 
 int http_explain(CURL *easy, CURLcode code, const char *detail, const char *endpoint,
@@ -229,7 +231,8 @@ int http_explain(CURL *easy, CURLcode code, const char *detail, const char *endp
 	case CURLE_SSL_CONNECT_ERROR:
 		if (is_bad_signature(detail))
 			return explain_server_certificate(
-				"it is signed by another CA of the same name", endpoint, tls, err);
+				"it is signed by another CA with the same name", endpoint, tls,
+				err);
 		return explain_tls(meaning, shown, endpoint, err);
 	case CURLE_SSL_CIPHER:
 		return explain_tls(meaning, shown, endpoint, err);
@@ -244,7 +247,8 @@ int http_explain(CURL *easy, CURLcode code, const char *detail, const char *endp
 		return explain_lost(easy, code, shown, endpoint, err);
 	case CURLE_UNSUPPORTED_PROTOCOL:
 	case CURLE_WEIRD_SERVER_REPLY:
-		return err_set(err, -EIO, "%s does not answer in HTTP/1.1: %s", endpoint, shown);
+		return err_set(err, -EIO, "%s did not send a valid HTTP/1.1 response: %s", endpoint,
+			shown);
 	default:
 		return err_set(err, -EIO, "request to %s failed: %s", endpoint, shown);
 	}

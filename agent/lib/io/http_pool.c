@@ -207,8 +207,9 @@ int http_pool_get(struct http_pool **ret, struct list *pools, struct loop *loop,
 		count++;
 	}
 	if (count >= HTTP_POOLS_MAX)
-		return err_set(err, -ENOSPC, "no connection pool '%s' besides the %d there are",
-			name, HTTP_POOLS_MAX);
+		return err_set(err, -ENOSPC,
+			"cannot create connection pool '%s': limit of %d reached", name,
+			HTTP_POOLS_MAX);
 	rc = http_pool_new(&pool, loop, name, collect, err);
 	if (rc < 0)
 		return rc;
@@ -253,7 +254,7 @@ int http_pool_add(struct http_pool *pool, CURL *easy, struct err *err)
 		curl_easy_setopt(easy, CURLOPT_CLOSESOCKETFUNCTION, http_pool_on_close_socket) !=
 			CURLE_OK ||
 		curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, pool) != CURLE_OK)
-		return err_set(err, -EIO, "libcurl does not let its sockets be set up");
+		return err_set(err, -EIO, "cannot set libcurl's socket callback");
 	code = curl_multi_add_handle(pool->multi, easy);
 	if (code != CURLM_OK)
 		return err_set(err, -EIO, "libcurl: %s", curl_multi_strerror(code));

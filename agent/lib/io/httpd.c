@@ -100,7 +100,7 @@ static void client_on_answer(void *arg)
 		buf_done(&answer.body);
 		answer = preset;
 		answer.status = HTTP_INTERNAL;
-		if (buf_printf(&answer.body, "no answer can be made: %s\n", strerror(-rc)) < 0)
+		if (buf_printf(&answer.body, "cannot generate a response: %s\n", strerror(-rc)) < 0)
 			abort();
 	}
 	client_send(client, &answer);

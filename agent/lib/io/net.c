@@ -141,7 +141,7 @@ int net_peer_credentials(int fd, struct net_peer *ret, struct err *err)
 	socklen_t len = sizeof(credentials);
 
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &len) < 0)
-		return err_errno(err, -errno, "cannot determine who connected");
+		return err_errno(err, -errno, "cannot get the peer's credentials");
 	ret->uid = credentials.uid;
 	ret->gid = credentials.gid;
 	ret->pid = credentials.pid;
@@ -209,8 +209,9 @@ static void listener_pause(struct net_listener *l, int number)
 		return;
 	l->pause_logged_at = now;
 	(void)snprintf(port, sizeof(port), "port %d", l->port);
-	log_warning("agent", "new connections to %s have to wait: %s%s", l->path ? l->path : port,
-		strerror(number), number == EMFILE ? " (raise LimitNOFILE of the service)" : "");
+	log_warning("agent", "cannot accept new connections on %s for now: %s%s",
+		l->path ? l->path : port, strerror(number),
+		number == EMFILE ? " (raise LimitNOFILE of the service)" : "");
 }
 
 static void listener_on_readable(int events UNUSED, void *arg)
@@ -368,7 +369,7 @@ int net_listen_tcp(struct net_listener **ret, struct loop *loop, const char *add
 		return err_set(err, rc, "%s", own.text);
 	if (rc < 0)
 		return err_errno(err, rc, "cannot listen on %s port %d",
-			address ? address : "every address", port);
+			address ? address : "all addresses", port);
 	*ret = listener_start(TAKE(l));
 	return 0;
 }
@@ -421,7 +422,7 @@ int net_connect_unix(const char *path, struct err *err)
 		return rc;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
-		return err_errno(err, -errno, "cannot make a socket");
+		return err_errno(err, -errno, "cannot create a socket");
 	if (connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
 		return fd;
 	rc = err_errno(err, -errno, "cannot connect to %s", path);
@@ -447,9 +448,9 @@ static int unix_probe(const struct sockaddr_un *address, struct err *err)
 	if (fd < 0 && fd != -EAGAIN)
 		return err_wrap(err, fd, "cannot determine whether %s is in use", path);
 	if (fd >= 0 && net_peer_credentials(fd, &peer, NULL) == 0)
-		return err_set(err, -EBUSY, "another program (process %d) answers on %s",
+		return err_set(err, -EBUSY, "another program (process %d) is listening on %s",
 			(int)peer.pid, path);
-	return err_set(err, -EBUSY, "another program answers on %s", path);
+	return err_set(err, -EBUSY, "another program is listening on %s", path);
 }
 
 /* As chmod(), but follows no link: the folder may be confluent's, whose user can replace the socket. */
@@ -473,11 +474,11 @@ static int unix_bind(
 		return rc;
 	l->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (l->fd < 0)
-		return err_errno(err, -errno, "cannot make a socket");
+		return err_errno(err, -errno, "cannot create a socket");
 	if (unlink(temporary) < 0 && errno != ENOENT)
 		return err_errno(err, -errno, "cannot remove %s", temporary);
 	if (bind(l->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-		return err_errno(err, -errno, "cannot make the socket %s", temporary);
+		return err_errno(err, -errno, "cannot create the socket %s", temporary);
 	/* Nobody can connect before listen(). */
 	if ((group != (gid_t)-1 && lchown(temporary, (uid_t)-1, group) < 0) ||
 		unix_set_mode(temporary, mode) < 0 || lstat(temporary, &st) < 0 ||
@@ -534,7 +535,7 @@ int net_listen_passed(struct net_listener **ret, struct loop *loop, int fd, net_
 
 	if (flags < 0 || fcntl(fd, F_SETFL, flags | O_NONBLOCK) < 0 ||
 		fcntl(fd, F_SETFD, FD_CLOEXEC) < 0)
-		return err_errno(err, -errno, "cannot use the socket that was passed");
+		return err_errno(err, -errno, "cannot use the inherited socket");
 	l->fd = fd;
 	*ret = listener_start(TAKE(l));
 	return 0;

@@ -75,7 +75,7 @@ static void net_connect_fail_timeout(struct net_connect *c)
 
 	num_format_duration(c->timeout, duration);
 	snprintf(reason, sizeof(reason), "%s %s",
-		c->resolved ? "no answer within" : "no address for the name within", duration);
+		c->resolved ? "no answer within" : "name resolution timed out after", duration);
 	net_connect_fail(c, c->resolved ? -ETIMEDOUT : -ENOENT, reason);
 }
 

@@ -388,9 +388,9 @@ static void stream_on_grace(void *arg)
 {
 	struct stream *s = arg;
 
-	stream_set_ended(
-		s, err_set(&s->why, -ETIMEDOUT, "the other side %s in time",
-			   s->state == LINGERING ? "did not close" : "did not take what was sent"));
+	stream_set_ended(s,
+		err_set(&s->why, -ETIMEDOUT, "the other side %s in time",
+			s->state == LINGERING ? "did not close" : "did not read the pending data"));
 	stream_step(s, 0);
 }
 

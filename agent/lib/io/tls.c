@@ -61,7 +61,7 @@ static const struct {
 	int reason;
 	const char *text;
 } reasons[] = {
-	{SSL_R_BINDER_DOES_NOT_VERIFY, "the other side has a wrong pre-shared key"},
+	{SSL_R_BINDER_DOES_NOT_VERIFY, "the other side has the wrong pre-shared key"},
 	{SSL_R_SSLV3_ALERT_ILLEGAL_PARAMETER, "the other side refused our pre-shared key"},
 	{SSL_R_TLSV1_ALERT_DECRYPT_ERROR, "the other side refused our pre-shared key"},
 	{SSL_R_WRONG_VERSION_NUMBER, "the other side does not speak TLS"},
@@ -71,7 +71,7 @@ static const struct {
 	{SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, "the other side does not speak TLS 1.3"},
 	{SSL_R_NO_SHARED_CIPHER, "the other side offers no cipher that the TLS policy allows"},
 	{SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE,
-		"the other side refused it; compare the TLS policies"},
+		"the other side refused the handshake; compare the TLS policies"},
 	{SSL_R_UNEXPECTED_EOF_WHILE_READING, "the other side closed the connection"},
 };
 
@@ -293,7 +293,7 @@ int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err)
 
 	ERR_clear_error();
 	if (!SSL_set_cipher_list(tls->ssl, list))
-		return tls_fail(err, -EINVAL, "OpenSSL refuses it");
+		return tls_fail(err, -EINVAL, "rejected by OpenSSL");
 	/* The list may have lowered the level with @SECLEVEL. */
 	if (SSL_get_security_level(tls->ssl) < level)
 		SSL_set_security_level(tls->ssl, level);
@@ -452,8 +452,8 @@ int tls_new_client(struct tls **ret, const unsigned char *identity, size_t ident
 
 	if (!identity_len || identity_len > IDENTITY_MAX || !key_len || key_len > TLS_PSK_MAX)
 		return err_set(err, -EINVAL,
-			"a pre-shared key has 1 to %d bytes and its identity 1 to %d", TLS_PSK_MAX,
-			IDENTITY_MAX);
+			"a pre-shared key must have 1 to %d bytes and its identity 1 to %d",
+			TLS_PSK_MAX, IDENTITY_MAX);
 	rc = context_new(&context, TLS_client_method(), TLS1_3_VERSION, err);
 	if (rc < 0)
 		return rc;
@@ -600,7 +600,7 @@ int tls_peer_certificate(const struct tls *tls, char **ret, struct err *err)
 
 	ERR_clear_error();
 	if (!certificate)
-		rc = err_set(err, -ENOENT, "the other side has shown no certificate");
+		rc = err_set(err, -ENOENT, "the other side did not present a certificate");
 	else if (!bio || !PEM_write_bio_X509(bio, certificate))
 		rc = tls_fail(err, -EIO, "cannot read the other side's certificate");
 	if (rc == 0) {
@@ -635,7 +635,8 @@ static int session_result(struct tls *tls, int rc, int *ret_want, struct err *er
 		return -EAGAIN;
 	case SSL_ERROR_ZERO_RETURN:
 		return tls->established ? 0
-					: err_set(err, -EPROTO, "%s: the other side closed", what);
+					: err_set(err, -EPROTO,
+						  "%s: the other side closed the connection", what);
 	case SSL_ERROR_SYSCALL:
 		number = number ? number : ECONNRESET;
 		ERR_clear_error();
@@ -689,7 +690,7 @@ ssize_t tls_write(struct tls *tls, const void *data, size_t len, int *ret_want, 
 	if (rc == 1)
 		return (ssize_t)n;
 	rc = session_result(tls, rc, ret_want, err);
-	return rc ? rc : err_set(err, -ECONNRESET, "TLS: the other side has closed");
+	return rc ? rc : err_set(err, -ECONNRESET, "TLS: the other side closed the connection");
 }
 
 int tls_close_notify(struct tls *tls, int *ret_want, struct err *err)

@@ -25,8 +25,7 @@ static void report_tell(struct report *r, bool bad, const char *text)
 	char more[64] = "";
 
 	if (r->left_out)
-		snprintf(
-			more, sizeof(more), " (%u changes before that were left out)", r->left_out);
+		snprintf(more, sizeof(more), " (%u earlier changes suppressed)", r->left_out);
 	r->left_out = 0;
 	r->told++;
 	log_line(bad ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO, r->module, "%s%s", text, more);

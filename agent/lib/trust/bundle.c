@@ -164,8 +164,8 @@ int bundle_hold_key(struct bundle *b, const unsigned char key[KDF_KEY_LEN], stru
 	if (has_key(b, key, &at))
 		return 0;
 	if (b->held_count == BUNDLE_HELD_MAX)
-		return err_set(
-			err, -ENOSPC, "%d collective keys are held already", 1 + BUNDLE_HELD_MAX);
+		return err_set(err, -ENOSPC, "the limit of %d collective keys has been reached",
+			1 + BUNDLE_HELD_MAX);
 	memcpy(b->held[b->held_count++], key, KDF_KEY_LEN);
 	return 0;
 }
@@ -211,7 +211,7 @@ int bundle_found(struct bundle **ret, usec_t now, struct err *err)
 	if (rc == 0)
 		rc = ca_key_pem(ca, &b->ca_key, err);
 	if (rc < 0)
-		return err_wrap(err, rc, "cannot found a collective");
+		return err_wrap(err, rc, "cannot create a collective");
 	b->ca_certificate = xstrdup(ca_cert_pem(ca));
 	*ret = TAKE(b);
 	return 0;
@@ -231,7 +231,7 @@ static int check_word(const char *name, const char *text, size_t max, struct err
 	for (const char *p = text; *p; p++) {
 		if (*p <= ' ' || *p >= 0x7f)
 			return err_set(err, -EINVAL,
-				"'%s' holds a blank or an unprintable character", name);
+				"'%s' contains a space or an unprintable character", name);
 	}
 	if (!*text)
 		return err_set(err, -EINVAL, "'%s' is empty", name);
@@ -265,10 +265,9 @@ static int check_list(const struct bundle *b, const struct bundle_field *f, stru
 	char *const *list = bundle_list_of(b, f, &count);
 
 	if (!count && f->required)
-		return err_set(err, -EINVAL, "there is no '%s'", f->name);
+		return err_set(err, -EINVAL, "'%s' is missing", f->name);
 	if (count > BUNDLE_LIST_MAX)
-		return err_set(
-			err, -EINVAL, "there are more than %d of '%s'", BUNDLE_LIST_MAX, f->name);
+		return err_set(err, -EINVAL, "more than %d '%s' entries", BUNDLE_LIST_MAX, f->name);
 	for (size_t i = 0; i < count; i++) {
 		int rc = check_word(f->name, list[i], f->max, err);
 
@@ -290,7 +289,7 @@ static int bundle_check_text(const struct bundle *b, const struct bundle_field *
 	const char *text = *bundle_text_of(b, f);
 
 	if (!text)
-		return f->required ? err_set(err, -EINVAL, "there is no '%s'", f->name) : 0;
+		return f->required ? err_set(err, -EINVAL, "'%s' is missing", f->name) : 0;
 	if (f->kind == BUNDLE_PLAIN)
 		return check_word(f->name, text, f->max, err);
 	if (!*text)
@@ -308,10 +307,10 @@ static int check_held(const struct bundle *b, const struct bundle_field *f, stru
 		const unsigned char *key = bundle_key_at(b, i);
 
 		if (mem_equal_const(key, unset, sizeof(unset)))
-			return err_set(err, -EINVAL, "a '%s' is empty", f->name);
+			return err_set(err, -EINVAL, "a '%s' entry is empty", f->name);
 		for (size_t j = 0; j < i; j++) {
 			if (mem_equal_const(bundle_key_at(b, j), key, KDF_KEY_LEN))
-				return err_set(err, -EINVAL, "a '%s' appears twice", f->name);
+				return err_set(err, -EINVAL, "a '%s' entry appears twice", f->name);
 		}
 	}
 	return 0;
@@ -327,7 +326,7 @@ static int check_field(const struct bundle *b, const struct bundle_field *f, str
 		return check_list(b, f, err);
 	case BUNDLE_KEY:
 		if (mem_equal_const(b->key, unset, sizeof(unset)))
-			return err_set(err, -EINVAL, "there is no '%s'", f->name);
+			return err_set(err, -EINVAL, "'%s' is missing", f->name);
 		return 0;
 	case BUNDLE_HELD:
 		return check_held(b, f, err);
@@ -354,9 +353,9 @@ int bundle_check(const struct bundle *b, struct err *err)
 			return rc;
 	}
 	if (!bundle_id_valid(b->id))
-		return err_set(err, -EINVAL, "'id' is not made of letters, digits and '-'");
+		return err_set(err, -EINVAL, "'id' may contain only letters, digits and '-'");
 	if (b->prefix[0] != '/' || b->prefix[strlen(b->prefix) - 1] != '/')
-		return err_set(err, -EINVAL, "'prefix' does not begin and end with '/'");
+		return err_set(err, -EINVAL, "'prefix' must begin and end with '/'");
 	if (!b->etcd_user != !b->etcd_password)
 		return err_set(
 			err, -EINVAL, "'etcd-user' and 'etcd-password' must be given together");
@@ -516,8 +515,8 @@ static int next_line(struct reader *r, struct err *err)
 	r->line = r->text + r->at;
 	end = memchr(r->line, '\n', r->len - r->at);
 	if (!end)
-		return err_set(
-			err, -EINVAL, "line %d: no line end (was all of it copied?)", r->number);
+		return err_set(err, -EINVAL, "line %d: missing newline (was all of it copied?)",
+			r->number);
 	r->line_len = (size_t)(end - r->line);
 	r->at += r->line_len + 1;
 	return 0;
@@ -554,7 +553,7 @@ static int read_format(struct reader *r, struct err *err)
 				return 0;
 			}
 			return err_set(err, -EPROTONOSUPPORT,
-				"format %d is newer than what this version knows (%d): upgrade "
+				"format %d is newer than this version supports (%d): upgrade "
 				"collective on this host",
 				(int)format, BUNDLE_FORMAT);
 		}
@@ -575,7 +574,8 @@ static int bundle_text_decode(const struct reader *r, const struct bundle_field 
 	if (rc < 0)
 		return err_set(err, -EINVAL, "line %d: '%s' is not base64", r->number, f->name);
 	if (f->kind == BUNDLE_CODED && memchr(out->data, '\0', out->len))
-		return err_set(err, -EINVAL, "line %d: '%s' holds a zero byte", r->number, f->name);
+		return err_set(
+			err, -EINVAL, "line %d: '%s' contains a NUL byte", r->number, f->name);
 	return 0;
 }
 
@@ -593,10 +593,10 @@ static int take_coded(const struct reader *r, struct bundle *b, const struct bun
 		return 0;
 	}
 	if (out.len != KDF_KEY_LEN)
-		return err_set(err, -EINVAL, "line %d: '%s' does not have %d bytes", r->number,
+		return err_set(err, -EINVAL, "line %d: '%s' is not %d bytes long", r->number,
 			f->name, KDF_KEY_LEN);
 	if (f->kind == BUNDLE_HELD && b->held_count == BUNDLE_HELD_MAX)
-		return err_set(err, -EINVAL, "line %d: more than %d of '%s'", r->number,
+		return err_set(err, -EINVAL, "line %d: more than %d '%s' entries", r->number,
 			BUNDLE_HELD_MAX, f->name);
 	memcpy(f->kind == BUNDLE_HELD ? b->held[b->held_count++] : b->key, out.data, KDF_KEY_LEN);
 	return 0;
@@ -649,8 +649,8 @@ static int take_value(const struct reader *r, struct bundle *b, const struct bun
 		if (f->kind == BUNDLE_LIST)
 			bundle_list_of(b, f, &count);
 		if (count == BUNDLE_LIST_MAX)
-			return err_set(err, -EINVAL, "line %d: more than %d of '%s'", r->number,
-				BUNDLE_LIST_MAX, f->name);
+			return err_set(err, -EINVAL, "line %d: more than %d '%s' entries",
+				r->number, BUNDLE_LIST_MAX, f->name);
 		word = xstrndup(value, len);
 		if (f->kind == BUNDLE_PLAIN)
 			*bundle_text_of(b, f) = TAKE(word);
@@ -672,12 +672,12 @@ static int read_field(struct reader *r, struct bundle *b, struct err *err)
 		if (!value || f->format > r->format)
 			continue;
 		if (r->seen[i] && f->kind != BUNDLE_LIST && f->kind != BUNDLE_HELD)
-			return err_set(err, -EINVAL, "line %d: a second '%s'", r->number, f->name);
+			return err_set(err, -EINVAL, "line %d: duplicate '%s'", r->number, f->name);
 		r->seen[i] = true;
 		return take_value(r, b, f, value, len, err);
 	}
-	return err_set(err, -EINVAL, "line %d: not a field of a bundle of format %d", r->number,
-		r->format);
+	return err_set(
+		err, -EINVAL, "line %d: unknown field for bundle format %d", r->number, r->format);
 }
 
 /* Sets *ret_done after a correct `check` line, which is the last one. */
@@ -699,8 +699,8 @@ static int read_check(const struct reader *r, bool *ret_done, struct err *err)
 			"line %d: 'check' does not match: the bundle was damaged or edited",
 			r->number);
 	if (r->at != r->len)
-		return err_set(
-			err, -EINVAL, "line %d: something follows the 'check' line", r->number + 1);
+		return err_set(err, -EINVAL, "line %d: unexpected text after the 'check' line",
+			r->number + 1);
 	return 0;
 }
 
@@ -716,7 +716,7 @@ int bundle_parse(struct bundle **ret, const char *text, size_t len, struct err *
 		return err_set(
 			err, -EMSGSIZE, "the bundle is larger than %d bytes", BUNDLE_TEXT_MAX);
 	if (memchr(text, '\0', len))
-		return err_set(err, -EINVAL, "not a bundle: there is a zero byte in it");
+		return err_set(err, -EINVAL, "not a bundle: it contains a NUL byte");
 	rc = read_format(&r, err);
 	while (rc == 0 && !done) {
 		rc = next_line(&r, err);

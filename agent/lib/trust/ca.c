@@ -45,12 +45,12 @@ static int ca_assemble(struct ca **ret, struct privkey *key, X509 *cert, struct 
 	is_ca = X509_check_ca(cert) == 1;
 	ERR_clear_error();
 	if (!is_ca)
-		return err_set(err, -EINVAL, "the certificate is not one of a CA");
+		return err_set(err, -EINVAL, "not a CA certificate");
 	if (issue_time_read(X509_get0_notAfter(cert), &ca->not_after) < 0)
-		return ossl_error(err, -EINVAL, "the validity of the CA can't be read");
+		return ossl_error(err, -EINVAL, "cannot read the CA's validity period");
 	if (X509_check_private_key(cert, privkey_pkey(key)) != 1) {
 		ERR_clear_error();
-		return err_set(err, -EKEYREJECTED, "the CA's certificate is for another key");
+		return err_set(err, -EKEYREJECTED, "the CA's certificate does not match its key");
 	}
 	rc = ossl_write_certificate(&ca->pem, cert, err);
 	if (rc == 0)
@@ -71,7 +71,7 @@ int ca_make(struct ca **ret, const char *collective_id, usec_t now, struct err *
 	int rc;
 
 	if (!bundle_id_valid(collective_id))
-		return err_set(err, -EINVAL, "not the id of a collective");
+		return err_set(err, -EINVAL, "invalid collective ID");
 	rc = privkey_generate(&key, err);
 	if (rc < 0)
 		return rc;

@@ -133,7 +133,7 @@ static int read_facts(X509 *x, struct cert *cert, struct err *err)
 	cert->is_ca = X509_check_ca(x) == 1;
 	if (issue_time_read(X509_get0_notBefore(x), &cert->not_before) < 0 ||
 		issue_time_read(X509_get0_notAfter(x), &cert->not_after) < 0)
-		return ossl_error(err, -EINVAL, "its validity can't be read");
+		return ossl_error(err, -EINVAL, "its validity period can't be read");
 	if (read_serial(x, &cert->serial) < 0)
 		return ossl_error(err, -EINVAL, "its serial number can't be read");
 	rc = read_names(x, cert, err);
@@ -199,7 +199,8 @@ int cert_check_key(const char *pem, const struct privkey *key, struct err *err)
 	rc = public && EVP_PKEY_eq(public, privkey_pkey(key)) == 1;
 	ERR_clear_error();
 	if (!rc)
-		return err_set(err, -EKEYREJECTED, "the certificate is for another private key");
+		return err_set(
+			err, -EKEYREJECTED, "the certificate does not match the private key");
 	return 0;
 }
 
@@ -218,7 +219,7 @@ static int cert_verify(X509 *x, X509 *ca, struct err *err)
 	if (X509_verify_cert(ctx) == 1)
 		return 0;
 	ERR_clear_error();
-	return err_set(err, -EKEYREJECTED, "the certificate is not issued by this CA: %s",
+	return err_set(err, -EKEYREJECTED, "the certificate was not issued by this CA: %s",
 		X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)));
 }
 

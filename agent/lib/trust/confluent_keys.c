@@ -170,13 +170,13 @@ int confluent_keys_open(const struct confluent_keys *keys, const char *text, cha
 		return err_set(err, -EINVAL, "the secret is not in confluent's format");
 	if (s.version.len == 0 && keys->integrity.len == 0)
 		return err_set(err, -ENOKEY,
-			"the secret is of an older release, and keys.json has no integritykey to "
+			"the secret is from an older release, and keys.json has no integritykey to "
 			"check it with");
 	if (!sealed_open(&keys->crypt, &keys->integrity, &s, &clear)) {
 		ERR_clear_error();
 		return err_set(err, -EBADMSG,
-			"the secret can't be decrypted with the keys of keys.json: they are of "
-			"another confluent, or the file was changed");
+			"the secret can't be decrypted with the keys in keys.json: they belong to "
+			"another confluent installation, or the file was changed");
 	}
 	*ret_len = clear.len;
 	*ret = buf_take(&clear);
@@ -210,7 +210,7 @@ static int confluent_keys_stretch(const char *password, const struct buf *salt,
 		    EVP_sha256(), STRETCHED_LEN, first) != 1 ||
 		PKCS5_PBKDF2_HMAC((const char *)first, STRETCHED_LEN, salt_data, (int)salt->len,
 			ROUNDS, EVP_sha256(), STRETCHED_LEN, second) != 1)
-		rc = ossl_error(err, -EIO, "cannot make a key of the password");
+		rc = ossl_error(err, -EIO, "cannot derive a key from the password");
 	ret_crypt->len = ret_integrity->len = STRETCHED_LEN / 2;
 	memcpy(ret_crypt->data, second, ret_crypt->len);
 	memcpy(ret_integrity->data, second + ret_crypt->len, ret_integrity->len);

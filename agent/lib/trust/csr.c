@@ -28,7 +28,7 @@ int csr_make(const struct privkey *key, const char *name, char **ret_pem, struct
 			(const unsigned char *)name, -1, -1, 0) ||
 		!X509_REQ_set_pubkey(req, pkey) || !X509_REQ_sign(req, pkey, EVP_sha384()) ||
 		!PEM_write_bio_X509_REQ(out, req))
-		return ossl_error(err, -EIO, "cannot make a certificate request for %s", name);
+		return ossl_error(err, -EIO, "cannot create a certificate request for %s", name);
 	*ret_pem = ossl_written(out);
 	return 0;
 }
@@ -52,7 +52,8 @@ int csr_open(X509_REQ **ret, const char *pem, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (!stands_alone(pem))
-		return err_set(err, -EINVAL, "not one certificate request in PEM");
+		return err_set(
+			err, -EINVAL, "expected exactly one certificate request in PEM format");
 	req = PEM_read_bio_X509_REQ(in, NULL, NULL, NULL);
 	if (!req)
 		return ossl_error(err, -EINVAL, "the certificate request cannot be read");
@@ -66,7 +67,7 @@ int csr_open(X509_REQ **ret, const char *pem, struct err *err)
 	if (X509_REQ_verify(req, pkey) != 1) {
 		ERR_clear_error();
 		return err_set(err, -EKEYREJECTED,
-			"the certificate request is not signed with the key in it");
+			"the certificate request is not signed with its own key");
 	}
 	*ret = TAKE(req);
 	return 0;

@@ -134,7 +134,7 @@ static int etcd_ca_derive(EVP_PKEY **ret, const unsigned char collective_key[KDF
 		return rc;
 	*ret = etcd_ca_make_key(bytes);
 	mem_wipe(bytes, sizeof(bytes));
-	return *ret ? 0 : ossl_error(err, -EIO, "cannot derive the key of etcd's authority");
+	return *ret ? 0 : ossl_error(err, -EIO, "cannot derive the etcd CA key");
 }
 
 /* ---- the authority ---- */
@@ -191,7 +191,7 @@ static int etcd_ca_serial(const char *member, unsigned char ret[ISSUE_SERIAL_LEN
 	char digits[2 * ISSUE_SERIAL_LEN + 1];
 
 	if (!privkey_hash_valid(member))
-		return err_set(err, -EINVAL, "not the hash of a member's key");
+		return err_set(err, -EINVAL, "invalid member key hash");
 	memcpy(digits, member + strlen(PRIVKEY_HASH_PREFIX), 2 * ISSUE_SERIAL_LEN);
 	digits[2 * ISSUE_SERIAL_LEN] = '\0';
 	return hex_decode(digits, ret, ISSUE_SERIAL_LEN);
@@ -232,7 +232,7 @@ int etcd_ca_issue(const struct etcd_ca *ca, const char *member, const char *cons
 			ETCD_CA_NAMES_MAX);
 	key = EVP_EC_gen(CURVE);
 	if (!key)
-		return ossl_error(err, -EIO, "cannot make a key for etcd");
+		return ossl_error(err, -EIO, "cannot generate a key for etcd");
 	order.key = key;
 	rc = issue_certificate(&order, &cert, err);
 	return rc < 0 ? rc : etcd_ca_write_pair(cert, key, ret, err);
@@ -288,7 +288,7 @@ int etcd_ca_revoke(const struct etcd_ca *ca, const char *const *members, size_t 
 	if (!list || !begin || !end || !X509_CRL_set_version(list, X509_CRL_VERSION_2) ||
 		!X509_CRL_set_issuer_name(list, X509_get_subject_name(ca->cert)) ||
 		!X509_CRL_set1_lastUpdate(list, begin) || !X509_CRL_set1_nextUpdate(list, end))
-		return ossl_error(err, -EIO, "cannot make etcd's revocation list");
+		return ossl_error(err, -EIO, "cannot create etcd's revocation list");
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = etcd_ca_add_revoked(list, members[i], begin, err);
 	if (rc < 0)

@@ -67,7 +67,8 @@ static int make_crypt(const char *value, char **ret, struct err *err)
 	if (RAND_bytes(salt, sizeof(salt)) != 1)
 		return ossl_error(err, -EIO, "cannot get random bytes");
 	if (!crypt_gensalt_rn("$6$", 0, (const char *)salt, sizeof(salt), setting, sizeof(setting)))
-		return err_errno(err, errno ? -errno : -EIO, "no salt for SHA-512 crypt");
+		return err_errno(
+			err, errno ? -errno : -EIO, "cannot generate a salt for SHA-512 crypt");
 	data = xcalloc(1, sizeof(*data));
 	hash = crypt_rn(value, setting, data, sizeof(*data));
 	if (!hash)
@@ -88,10 +89,11 @@ int hashed_make(const char *attribute, const char *value, char **ret, struct err
 {
 	if (!*value)
 		return err_set(err, -EINVAL,
-			"an empty password is not hashed (clear the attribute to have none)");
+			"cannot hash an empty password (to remove the password, clear the "
+			"attribute)");
 	if (strlen(value) > HASHED_VALUE_MAX)
-		return err_set(err, -EMSGSIZE,
-			"a password that is to be hashed has at most %d bytes", HASHED_VALUE_MAX);
+		return err_set(err, -EMSGSIZE, "cannot hash a password longer than %d bytes",
+			HASHED_VALUE_MAX);
 	if (hashed_for_grub(attribute))
 		return make_grub(value, ret, err);
 	return make_crypt(value, ret, err);

@@ -56,7 +56,7 @@ static int set_times(const struct issue *order, X509 *cert, struct err *err)
 		return err_set(err, -EINVAL, "the time is out of range (is the clock right?)");
 	if (!ASN1_TIME_set(X509_getm_notBefore(cert), (time_t)(order->not_before / USEC_PER_SEC)) ||
 		!ASN1_TIME_set(X509_getm_notAfter(cert), (time_t)(order->not_after / USEC_PER_SEC)))
-		return ossl_error(err, -EIO, "cannot set its validity");
+		return ossl_error(err, -EIO, "cannot set its validity period");
 	return 0;
 }
 
@@ -124,7 +124,7 @@ static int issue_fill(const struct issue *order, X509 *cert, struct err *err)
 		!X509_set_issuer_name(
 			cert, order->issuer ? X509_get_subject_name(order->issuer) : subject) ||
 		!X509_set_pubkey(cert, order->key))
-		return ossl_error(err, -EIO, "cannot fill it in");
+		return ossl_error(err, -EIO, "cannot set its fields");
 	rc = set_serial(order, cert, err);
 	if (rc == 0)
 		rc = set_times(order, cert, err);
@@ -143,7 +143,7 @@ int issue_certificate(const struct issue *order, X509 **ret, struct err *err)
 	if (rc == 0 && !X509_sign(cert, order->issuer_key, EVP_sha384()))
 		rc = ossl_error(err, -EIO, "cannot sign it");
 	if (rc < 0)
-		return err_wrap(err, rc, "cannot make a certificate for '%s'",
+		return err_wrap(err, rc, "cannot create a certificate for '%s'",
 			order->subject ? order->subject : "etcd");
 	*ret = TAKE(cert);
 	return 0;

@@ -99,7 +99,7 @@ static int keyset_stretch(const char *password, const unsigned char *salt, int r
 {
 	if (PKCS5_PBKDF2_HMAC(password, (int)strlen(password), salt, SALT_LEN, rounds, EVP_sha256(),
 		    KDF_KEY_LEN, ret) != 1)
-		return ossl_error(err, -EIO, "cannot make a key of the password");
+		return ossl_error(err, -EIO, "cannot derive a key from the password");
 	return 0;
 }
 
@@ -173,7 +173,7 @@ int keyset_lock(const struct keyset *set, const char *password, char **ret_text,
 
 static int keyset_bad_text(struct err *err)
 {
-	return err_set(err, -EINVAL, "the keys are not in the form that this program writes");
+	return err_set(err, -EINVAL, "the keys are in an unrecognized format");
 }
 
 static int keyset_fill(struct keyset *set, const unsigned char *raw, size_t len, struct err *err)
@@ -215,8 +215,8 @@ static int keyset_split(const char *text, struct parts *ret, struct err *err)
 		return keyset_bad_text(err);
 	if (rounds < KEYSET_ROUNDS_MIN || rounds > KEYSET_ROUNDS_MAX)
 		return err_set(err, -EINVAL,
-			"the keys want %" PRId64 " rounds of PBKDF2; %d to %d are accepted", rounds,
-			KEYSET_ROUNDS_MIN, KEYSET_ROUNDS_MAX);
+			"the keys specify %" PRId64 " rounds of PBKDF2; %d to %d are accepted",
+			rounds, KEYSET_ROUNDS_MIN, KEYSET_ROUNDS_MAX);
 	ret->rounds = (int)rounds;
 	return 0;
 }
@@ -291,6 +291,5 @@ int keyset_open(const struct keyset *set, const char *etcd_key, const char *text
 	if (key)
 		return seal_open_with(key, set->collective, etcd_key, text, len, ret, ret_len, err);
 	return err_set(err, -ENOKEY,
-		"it is sealed with the collective key %s, which is not among those of this backup",
-		id);
+		"it is sealed with the collective key %s, which is not in this backup", id);
 }

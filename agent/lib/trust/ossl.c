@@ -79,7 +79,7 @@ int ossl_read_certificate(X509 **ret, const char *pem, struct err *err)
 		return rc;
 	*ret = PEM_read_bio_X509(in, NULL, no_passphrase, NULL);
 	if (!*ret)
-		return ossl_error(err, -EINVAL, "not a certificate in PEM");
+		return ossl_error(err, -EINVAL, "not a certificate in PEM format");
 	return 0;
 }
 
@@ -235,13 +235,13 @@ int ossl_add_name(GENERAL_NAMES *names, const char *name, struct err *err)
 		!ASN1_STRING_set(value, ip_len ? (const void *)ip : name,
 			ip_len ? (int)ip_len : (int)strlen(name))) {
 		ASN1_STRING_free(value);
-		return ossl_error(err, -EIO, "cannot note the name '%s'", name);
+		return ossl_error(err, -EIO, "cannot add the name '%s'", name);
 	}
 	GENERAL_NAME_set0_value(entry, ip_len ? GEN_IPADD : GEN_DNS, value);
 	if (has_name(names, entry))
 		return 0;
 	if (sk_GENERAL_NAME_push(names, entry) <= 0)
-		return ossl_error(err, -EIO, "cannot note the name '%s'", name);
+		return ossl_error(err, -EIO, "cannot add the name '%s'", name);
 	entry = NULL; /* it belongs to the list now */
 	return 0;
 }
@@ -288,6 +288,6 @@ int ossl_decrypt(const unsigned char key[KDF_KEY_LEN], const unsigned char nonce
 		    ctx, EVP_CTRL_AEAD_SET_TAG, OSSL_TAG_LEN, (void *)(sealed + len)) ||
 		(len && !EVP_CipherUpdate(ctx, ret, &n, sealed, (int)len)) ||
 		EVP_CipherFinal_ex(ctx, ret + n, &rest) <= 0)
-		return ossl_error(err, -EBADMSG, "the authentication tag is wrong");
+		return ossl_error(err, -EBADMSG, "authentication tag mismatch");
 	return 0;
 }

@@ -61,7 +61,7 @@ int privkey_parse(struct privkey **ret, const char *pem, struct err *err)
 			"FILE -out FILE)");
 	}
 	if (!pkey)
-		return ossl_error(err, -EINVAL, "not a private key in PEM");
+		return ossl_error(err, -EINVAL, "not a private key in PEM format");
 	rc = ossl_check_public(pkey, err);
 	if (rc < 0)
 		return rc;

@@ -58,7 +58,7 @@ static int token_decode(const char *text, size_t len, struct token *token, struc
 		return err_set(err, -EINVAL, FORMAT "it is too long");
 	if (rc < 0)
 		return err_set(err, -EINVAL,
-			FORMAT "it is not base64 (was a blank or a line break copied with it?)");
+			FORMAT "it is not base64 (was a space or a line break copied with it?)");
 	memcpy(token->bytes, b.data, b.len);
 	token->len = b.len;
 	return 0;
@@ -72,13 +72,13 @@ static int token_take_name(struct token *token, struct err *err)
 	size_t name_len = at ? (size_t)(at - token->bytes) : 0;
 
 	if (!at)
-		return err_set(err, -EINVAL, FORMAT "there is no member name in it");
+		return err_set(err, -EINVAL, FORMAT "it contains no member name");
 	if (name_len <= NAME_MAX_LEN && !memchr(token->bytes, '\0', name_len)) {
 		memcpy(token->name, token->bytes, name_len);
 		token->name[name_len] = '\0';
 	}
 	if (!name_valid(token->name))
-		return err_set(err, -EINVAL, FORMAT "what it names is not a member name");
+		return err_set(err, -EINVAL, FORMAT "it contains an invalid member name");
 	if (token->len - name_len - 1 < TOKEN_RANDOM_MIN)
 		return err_set(err, -EINVAL, FORMAT "it is too short (was all of it copied?)");
 	if (token->len - name_len - 1 > TOKEN_RANDOM_MAX)
@@ -98,7 +98,7 @@ int token_parse(const char *text, struct token *ret, struct err *err)
 		return err_set(
 			err, -EINVAL, FORMAT "it is longer than %d characters", TOKEN_TEXT_MAX);
 	if (memchr(text, '=', len))
-		return err_set(err, -EINVAL, FORMAT "there is a '=' in it");
+		return err_set(err, -EINVAL, FORMAT "it contains a misplaced '='");
 	if (len % 4)
 		return err_set(err, -EINVAL,
 			FORMAT "its length is not a multiple of 4 (was all of it copied?)");

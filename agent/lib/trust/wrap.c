@@ -47,7 +47,7 @@ static int wrap_agree(EVP_PKEY *own, EVP_PKEY *peer, struct carrier *c, struct e
 	c->shared_len = sizeof(c->shared);
 	if (!ctx || EVP_PKEY_derive_init(ctx) <= 0 || EVP_PKEY_derive_set_peer(ctx, peer) <= 0 ||
 		EVP_PKEY_derive(ctx, c->shared, &c->shared_len) <= 0)
-		return ossl_error(err, -EBADMSG, "no shared secret");
+		return ossl_error(err, -EBADMSG, "cannot derive a shared secret");
 	return 0;
 }
 
@@ -68,7 +68,7 @@ static int carry_ec(EVP_PKEY *receiver, struct carrier *c, struct err *err)
 	unsigned char *point = NULL;
 
 	if (!once)
-		return ossl_error(err, -EIO, "cannot make a key on the receiver's curve");
+		return ossl_error(err, -EIO, "cannot generate a key on the receiver's curve");
 	c->len = EVP_PKEY_get1_encoded_public_key(once, &point);
 	if (!c->len || c->len > sizeof(c->data)) {
 		OPENSSL_free(point);
@@ -86,7 +86,7 @@ static int take_ec(EVP_PKEY *receiver, struct carrier *c, struct err *err)
 	/* the decoder checks that the point is on the curve */
 	if (!peer || EVP_PKEY_copy_parameters(peer, receiver) <= 0 ||
 		EVP_PKEY_set1_encoded_public_key(peer, c->data, c->len) <= 0)
-		return ossl_error(err, -EBADMSG, "no public key on this curve");
+		return ossl_error(err, -EBADMSG, "invalid public key for this curve");
 	return wrap_agree(receiver, peer, c, err);
 }
 
@@ -228,8 +228,8 @@ int wrap_open(const struct privkey *receiver, const char *context, const char *t
 		ERR_clear_error();
 		mem_wipe(ret, KDF_KEY_LEN);
 		rc = err_set(err, -EBADMSG,
-			"the wrapped key can't be decrypted: it was changed, or is another "
-			"member's");
+			"the wrapped key can't be decrypted: it was changed, or belongs to another "
+			"member");
 	}
 	mem_wipe(with, sizeof(with));
 	mem_wipe(&c, sizeof(c));

@@ -60,7 +60,7 @@ int frame_get(const struct buf *b, size_t max, struct frame *ret, struct err *er
 		return err_set(err, -EPROTO, "unknown frame type %u", (unsigned)h[0]);
 	if (len > max)
 		return err_set(
-			err, -EMSGSIZE, "frame of %zu bytes, at most %zu are taken", len, max);
+			err, -EMSGSIZE, "frame of %zu bytes exceeds the limit of %zu", len, max);
 	if (b->len - FRAME_HEADER < len)
 		return 0;
 	*ret = (struct frame){

@@ -158,7 +158,7 @@ static int json_text_parse(const char *text, size_t len, bool lines, json **ret,
 	int rc;
 
 	if (!len)
-		return err_set(err, -EINVAL, "not valid JSON: nothing there");
+		return err_set(err, -EINVAL, "not valid JSON: empty input");
 	s.begin = s.at = (const unsigned char *)text;
 	s.end = s.begin + len;
 	while (s.at < s.end) {
@@ -167,7 +167,7 @@ static int json_text_parse(const char *text, size_t len, bool lines, json **ret,
 			return rc;
 	}
 	if (s.depth > 0)
-		return json_text_fail(&s, "it ends inside an object or array");
+		return json_text_fail(&s, "unexpected end of input inside an object or array");
 	value = cJSON_ParseWithLengthOpts(text, len, &stop, 0);
 	s.at = stop ? (const unsigned char *)stop : s.begin;
 	if (!value)
@@ -177,7 +177,7 @@ static int json_text_parse(const char *text, size_t len, bool lines, json **ret,
 		s.at++;
 	if (s.at < s.end) {
 		json_wipe(value);
-		return json_text_fail(&s, "something follows the value");
+		return json_text_fail(&s, "unexpected text after the value");
 	}
 	*ret = value;
 	return 0;

@@ -135,7 +135,7 @@ static int peer_on_hello(const json *hello, struct err *err, void *arg)
 		text_eq(named.key, peer->key))
 		memcpy(peer->member, named.name, sizeof(peer->member));
 	if (!peer->dialled && !text_eq(name, peer->member))
-		return err_set(err, -EACCES, "the key is that of %s, not of %s", peer->member,
+		return err_set(err, -EACCES, "the key belongs to %s, not to %s", peer->member,
 			text_printable(name, strlen(name), shown));
 	if (!text_eq(collective, peer->channel->collective))
 		return err_set(err, -EACCES, "%s and %s belong to different collectives",
@@ -196,7 +196,7 @@ static void peer_on_timer(void *arg)
 	bool in_use = link_streams(peer->connection) > 0;
 
 	if (!peer->greeted) {
-		peer_fail(peer, -ETIMEDOUT, "it did not answer in time");
+		peer_fail(peer, -ETIMEDOUT, "timed out waiting for a response");
 	} else if (!in_use && !peer->used) {
 		link_refuse(peer->connection, -ECONNRESET, "");
 	} else {
@@ -258,8 +258,8 @@ static int peer_check_key(const struct peer *peer, struct err *err)
 
 	if (rc == 0 && !text_eq(key, peer->key))
 		return err_set(err, -EKEYREJECTED,
-			"the server at %s has another key than %s: if it was reinstalled, delete "
-			"%s and invite it again",
+			"the server at %s does not have the key registered for %s: if it was "
+			"reinstalled, delete %s and invite it again",
 			stream_peer(peer->handshake), peer->member, peer->member);
 	return rc;
 }
@@ -272,7 +272,8 @@ static void peer_on_ready(void *arg)
 
 	if (rc == 0 && !tls_protocol(stream_tls(peer->handshake)))
 		rc = err_set(&err, -EPROTONOSUPPORT,
-			"collectived on %s is too old for requests of other members: upgrade it",
+			"collectived on %s is too old to accept requests from other members: "
+			"upgrade it",
 			peer_shown(peer));
 	if (rc < 0)
 		link_fail(peer->connection, rc, err.text);
@@ -284,7 +285,7 @@ static void peer_on_handshake_closed(int rc, const char *why, void *arg)
 {
 	struct peer *peer = arg;
 
-	peer_fail(peer, rc ? rc : -EPROTO, rc ? why : "it has closed the connection");
+	peer_fail(peer, rc ? rc : -EPROTO, rc ? why : "connection closed by peer");
 }
 
 static int peer_begin_handshake(struct peer *peer, int fd, struct err *err)
@@ -354,7 +355,7 @@ static void peer_fail(struct peer *peer, int rc, const char *why)
 		link_fail(peer->connection, rc, why);
 		return;
 	}
-	err_set(&err, rc, "%s, which forwards to it, can't be reached: %s", peer->member, why);
+	err_set(&err, rc, "cannot reach the forwarding member %s: %s", peer->member, why);
 	if (!peer->linked && channel_next_forwarder(channel, false, &next)) {
 		net_connect_free(TAKE(peer->connect));
 		stream_free(TAKE(peer->handshake));
@@ -534,7 +535,7 @@ static void channel_note_stranger(struct channel *channel, const struct stream *
 	usec_t now = loop_now(channel->config.loop);
 	unsigned left_out;
 
-	err_set(&channel->error, 0, "from %s: its key is not that of a member",
+	err_set(&channel->error, 0, "from %s: its key does not belong to any member",
 		stream_peer(stream));
 	channel->error_at = now;
 	if (log_limit_pass(&channel->refusals, now, &left_out))
@@ -559,16 +560,15 @@ void channel_accept(struct channel *channel, struct stream *stream)
 	channel_note_stranger(channel, stream);
 	if (channel->config.ops.has_present_registry &&
 		channel->config.ops.has_present_registry(channel->config.arg))
-		err_set(&why, 0, "%s knows no member with the key of this server: " DELETED "%u",
+		err_set(&why, 0, "%s does not recognize this server as a member: " DELETED "%u",
 			channel->name, channel->collective, channel->config.epoch);
 	else if (channel->config.ops.has_registry(channel->config.arg))
 		err_set(&why, 0,
-			"%s knows no member with the key of this server: it was deleted, or has "
-			"joined only a moment ago",
+			"%s does not recognize this server as a member: it was deleted, or has "
+			"only just joined",
 			channel->name);
 	else
-		err_set(&why, 0, "%s does not know the members of the collective yet",
-			channel->name);
+		err_set(&why, 0, "%s has not loaded the member list yet", channel->name);
 	link_refuse(peer->connection, -EACCES, why.text);
 }
 

@@ -109,7 +109,7 @@ int forward_accept(struct list *all, struct loop *loop, struct channel *channel,
 	if (!to || !name_valid(to) || !json_is_object(inner) ||
 		text_eq(json_text(json_get(inner, "service")), SERVICE_FORWARD))
 		return err_set(
-			err, -EINVAL, "a forwarded stream needs a member and a service there");
+			err, -EINVAL, "a forwarded stream requires a target member and a service");
 	f = xcalloc(1, sizeof(*f));
 	*f = (struct forward){.channel = channel,
 		.self = self,

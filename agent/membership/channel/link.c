@@ -90,7 +90,7 @@ struct link_stream {
 #define CONNECTION_QUEUE ((size_t)64 << 10) /* with more than this queued no stream gets a turn */
 #define PING_INTERVAL	 USEC_PER_SEC
 #define LEAVING_GRACE	 (2 * USEC_PER_SEC)
-#define ENDED		 "it has ended the connection"
+#define ENDED		 "the peer ended the connection"
 /* Streams that the other side has ended count until their users here have read them. */
 #define ACCEPTED_MAX (2 * LINK_STREAMS_MAX)
 
@@ -201,7 +201,7 @@ static MUST_CHECK int link_stream_on_data(
 	struct link_stream *s, const struct message *m, struct err *err)
 {
 	if (s->in.len + s->consumed + m->len > LINK_WINDOW)
-		return err_set(err, -EPROTO, "more was sent than the window allows");
+		return err_set(err, -EPROTO, "the peer exceeded the flow control window");
 	if (s->left) {
 		/* the other side may have to get rid of this before it takes what is still queued here */
 		link_stream_count_consumed(s, m->len);
@@ -331,7 +331,7 @@ static void link_stream_deliver(struct link_stream *s)
 	if (s->ops.readable)
 		s->ops.readable(&s->in, s->arg);
 	else if (s->ops.answered && buf_add(&s->answer, s->in.data, s->in.len) < 0)
-		link_stream_end_question(s, -EFBIG, "the answer is too long");
+		link_stream_end_question(s, -EFBIG, "the response is too long");
 	else
 		buf_reset(&s->in);
 	if (!link->current)
@@ -407,9 +407,10 @@ int link_open(struct link_stream **ret, struct link *link, const json *subject,
 	struct link_stream *s;
 
 	if (link->ended || link->last == UINT32_MAX)
-		return err_set(err, -ECONNRESET, "the connection has just ended");
+		return err_set(err, -ECONNRESET, "the connection was just closed");
 	if (link->count >= LINK_STREAMS_MAX)
-		return err_set(err, -ENOSPC, "%u requests are open there already", link->count);
+		return err_set(err, -ENOSPC, "%u requests to that member are already in progress",
+			link->count);
 	if (json_print(subject, &text) < 0) {
 		buf_wipe(&text);
 		return err_set(err, -EMSGSIZE, "the request is too long");
@@ -608,7 +609,7 @@ static void link_step(void *arg)
 static int link_parse(const struct message *m, json **ret, struct err *err)
 {
 	if (m->len > LINK_SUBJECT_MAX)
-		return err_set(err, -EPROTO, "a message of %zu bytes is too long here", m->len);
+		return err_set(err, -EPROTO, "a message of %zu bytes is too long", m->len);
 	return json_parse(m->body, m->len, ret, err);
 }
 
@@ -630,7 +631,7 @@ static int link_on_open(struct link *link, const struct message *m, struct err *
 	int rc;
 
 	if (!link->ops.open)
-		return err_set(err, -EPROTO, "only the side that has connected opens streams");
+		return err_set(err, -EPROTO, "only the connecting side may open streams");
 	if (m->stream <= link->last)
 		return err_set(
 			err, -EPROTO, "stream %u was opened after %u", m->stream, link->last);
@@ -678,7 +679,7 @@ static int link_handle(struct link *link, const struct message *m, struct err *e
 		return 0;
 	}
 	if (link->greeted == (m->kind == MESSAGE_HELLO))
-		return err_set(err, -EPROTO, "a hello has to come first, and only once");
+		return err_set(err, -EPROTO, "a hello must come first, and only once");
 	switch (m->kind) {
 	case MESSAGE_HELLO:
 		return link_on_hello(link, m, err);
@@ -742,7 +743,7 @@ static void link_on_ping(void *arg)
 	if (link->ended)
 		return;
 	if (link->silent++ >= LINK_SILENCE / PING_INTERVAL) {
-		link_fail(link, -ETIMEDOUT, "it does not answer any more");
+		link_fail(link, -ETIMEDOUT, "the peer stopped responding");
 		return;
 	}
 	if (link->greeted && stream_queued(link->stream) < CONNECTION_QUEUE)

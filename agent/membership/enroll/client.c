@@ -121,7 +121,7 @@ static void client_on_deadline(void *arg)
 	switch (c->state) {
 	case CLIENT_CONNECTING:
 	case CLIENT_HANDSHAKE:
-		client_fail_connect(c, -ETIMEDOUT, "it did not answer in time");
+		client_fail_connect(c, -ETIMEDOUT, "timed out waiting for a response");
 		return;
 	case CLIENT_EXPLAINED:
 		client_fail(c, -EACCES, "Invalid token: %s did not accept it and gave no reason",
@@ -161,7 +161,7 @@ static int client_verify(
 
 static void client_fail_answer(struct enroll_client *c, int rc, const char *why)
 {
-	client_fail(c, rc, "the answer of %s cannot be used: %s", c->server, why);
+	client_fail(c, rc, "invalid response from %s: %s", c->server, why);
 }
 
 static void client_take_refusal(struct enroll_client *c, const struct enroll_answer *answer)
@@ -177,7 +177,8 @@ static void client_take_refusal(struct enroll_client *c, const struct enroll_ans
 		client_fail(c, -EHOSTDOWN, "%s", answer->text);
 		return;
 	case ENROLL_UNAVAILABLE:
-		client_fail(c, -EAGAIN, "%s cannot take a member now: %s", c->server, answer->text);
+		client_fail(c, -EAGAIN, "%s cannot accept a new member right now: %s", c->server,
+			answer->text);
 		return;
 	case ENROLL_KEY:
 		client_fail(c, -ENOTUNIQ, "%s", answer->text);
@@ -232,8 +233,8 @@ static void client_take_explanation(struct enroll_client *c, const char *text, s
 	if (enroll_answer_decode(text, len, c->fields.version, &answer, NULL) == 0 && answer.text)
 		client_fail(c, -EACCES, "Invalid token: %.*s", EXPLANATION_SHOWN, answer.text);
 	else
-		client_fail(
-			c, -EACCES, "Invalid token: %s did not prove that it knows it", c->server);
+		client_fail(c, -EACCES, "Invalid token: %s did not prove that it knows the token",
+			c->server);
 	enroll_answer_done(&answer);
 }
 
@@ -253,7 +254,7 @@ static void client_on_readable(struct buf *received, void *arg)
 	if (rc == 0)
 		return;
 	if (rc > 0 && frame.type != FRAME_JSON)
-		rc = err_set(&err, -EPROTO, "a message of the wrong type");
+		rc = err_set(&err, -EPROTO, "unexpected message type");
 	if (rc < 0) {
 		if (proved)
 			client_fail_answer(c, -EBADMSG, err.text);
@@ -300,10 +301,9 @@ static void client_on_closed(int rc, const char *why, void *arg)
 	case CLIENT_HANDSHAKE:
 		/* an inviter that has too many connections closes the next ones without a reason */
 		client_fail(c, rc ? rc : -ECONNRESET,
-			"Failed to connect to %s: the handshake was not completed, so the server "
-			"is "
-			"busy, or another program has that port: try again, or check member.port "
-			"there%s%s%s",
+			"Failed to connect to %s: the handshake was not completed; the server is "
+			"busy, or another program is using that port: try again, or check "
+			"member.port there%s%s%s",
 			c->server, rc ? " (" : "", rc ? why : "", rc ? ")" : "");
 		return;
 	case CLIENT_EXPLAINED:
@@ -311,7 +311,7 @@ static void client_on_closed(int rc, const char *why, void *arg)
 		return;
 	default:
 		client_fail(c, -ECONNRESET,
-			"%s closed the connection without an answer%s%s; try again with the same "
+			"%s closed the connection without responding%s%s; try again with the same "
 			"invitation",
 			c->server, rc ? ": " : "", rc ? why : "");
 	}
@@ -417,7 +417,7 @@ int enroll_client_new(struct enroll_client **ret, struct loop *loop,
 	rc = client_prepare(c, options, err);
 	if (rc == 0 && text_host_port(options->server, &host, &port) < 0)
 		rc = err_set(err, -EINVAL,
-			"'%s' is not a server (expected HOST, HOST:PORT or [V6ADDRESS]:PORT)",
+			"invalid server '%s' (expected HOST, HOST:PORT or [V6ADDRESS]:PORT)",
 			c->server);
 	if (rc == 0) {
 		rc = net_connect_new(&c->connect, loop, host, port,

@@ -71,7 +71,7 @@ int invitation_file_encode(
 	for (size_t i = 0; i < count && rc == 0; i++)
 		rc = encode_entry(&entries[i], b);
 	if (rc < 0)
-		return err_set(err, rc, "the file of invitations would be too large");
+		return err_set(err, rc, "the invitations file would be too large");
 	rc = check_line(b, check, err);
 	if (rc < 0)
 		return rc;
@@ -148,31 +148,31 @@ static const char *parse_entry(char *line, struct invitation_entry *e)
 	char *f[FIELDS];
 
 	if (!invitation_file_split(line, f))
-		return "the number of fields";
+		return "wrong number of fields";
 	if (!name_valid(f[0]))
-		return "the name";
+		return "invalid name";
 	snprintf(e->name, sizeof(e->name), "%s", f[0]);
 	e->voting = strcmp(f[1], "voting") == 0;
 	if (!e->voting && strcmp(f[1], "nonvoting") != 0)
-		return "the role";
+		return "invalid role";
 	if (!parse_state(f[2], &e->state))
-		return "the state";
+		return "invalid state";
 	if (!parse_time(f[3], &e->created) || !parse_time(f[4], &e->expires) ||
 		!parse_time(f[5], &e->ended) || !parse_time(f[10], &e->asked))
-		return "a time";
+		return "invalid time";
 	if (hex_decode(f[6], e->identity, sizeof(e->identity)) < 0)
-		return "the identity";
+		return "invalid identity";
 	e->has_key = strcmp(f[7], "-") != 0;
 	if (e->has_key && hex_decode(f[7], e->key, sizeof(e->key)) < 0)
-		return "the key";
+		return "invalid key";
 	if (strcmp(f[8], "-") != 0) {
 		if (!privkey_hash_valid(f[8]))
-			return "the redeemer";
+			return "invalid redeemer";
 		snprintf(e->redeemer, sizeof(e->redeemer), "%s", f[8]);
 	}
 	if (strcmp(f[9], "-") != 0) {
 		if (!invitation_file_address_valid(f[9]))
-			return "the address";
+			return "invalid address";
 		snprintf(e->address, sizeof(e->address), "%s", f[9]);
 	}
 	return is_consistent(e) ? NULL : "the state contradicts the other fields";
@@ -205,7 +205,7 @@ static int parse_lines(
 		wrong = parse_entry(line, e);
 		if (!wrong &&
 			invitation_file_find(entries, count, e->identity, sizeof(e->identity)))
-			wrong = "an identity that occurs twice";
+			wrong = "duplicate identity";
 		if (wrong) {
 			invitation_file_free(entries, lines);
 			return invitation_file_damaged(count + 2, wrong, err);
@@ -226,9 +226,9 @@ int invitation_file_decode(
 	int rc;
 
 	if (memchr(buf_cstr(b), '\0', b->len))
-		return invitation_file_damaged(1, "the text holds a NUL byte", err);
+		return invitation_file_damaged(1, "the file contains a NUL byte", err);
 	if (!text_starts(buf_cstr(b), FORMAT_LINE))
-		return invitation_file_damaged(1, "not a file of invitations of format 1", err);
+		return invitation_file_damaged(1, "not an invitations file in format 1", err);
 	tail = b->len < first + CHECK_LEN ? NULL : b->data + b->len - CHECK_LEN;
 	if (!tail || tail[-1] != '\n' || !text_starts(tail, CHECK_WORD))
 		return invitation_file_damaged(1, "the checksum at the end is missing", err);

@@ -371,8 +371,8 @@ int invitations_load(struct invitations **ret, struct worker *worker, const char
 		rc = invitation_file_decode(&b, &set->entries, &set->count, &why);
 		if (rc < 0)
 			err_set(err, rc,
-				"%s is damaged (%s); restore it, or move it away, which ends "
-				"all invitations made on this server",
+				"%s is damaged (%s); restore it, or move it away, which "
+				"invalidates all invitations issued on this server",
 				path, why.text);
 	}
 	buf_wipe(&b);
@@ -431,10 +431,10 @@ static int check_new(struct invitations *invitations, const char *name, const vo
 		return rc;
 	if (ttl < USEC_PER_SEC || ttl > INVITATION_TTL_MAX)
 		return err_set(err, -EINVAL,
-			"an invitation must be good for at least 1 second and at most %d days",
+			"an invitation must be valid for at least 1 second and at most %d days",
 			(int)(INVITATION_TTL_MAX / (86400 * USEC_PER_SEC)));
 	if (invitations_do_find(invitations, identity, INVITATION_IDENTITY_LEN))
-		return err_set(err, -EEXIST, "an invitation with this identity exists");
+		return err_set(err, -EEXIST, "an invitation with this identity already exists");
 	return 0;
 }
 
@@ -484,8 +484,8 @@ int invitations_add(struct invitations *invitations, const char *name, bool voti
 	invitations_expire(invitations, now);
 	if (!has_room(invitations, name))
 		return err_set(err, -ENOSPC,
-			"%d invitations are pending here already; revoke some with: collective "
-			"invite --revoke NAME",
+			"%d invitations are already pending on this server; revoke some with: "
+			"collective invite --revoke NAME",
 			INVITATIONS_MAX);
 	end_replaced(invitations, name, now);
 	forget_old(invitations, now);
@@ -542,14 +542,14 @@ int invitations_revoke(
 		return 0;
 	}
 	if (!used)
-		return err_set(err, -ENOENT, "there is no pending invitation of %s on this server",
+		return err_set(err, -ENOENT, "there is no pending invitation for %s on this server",
 			name_valid(name) ? name : "that name");
 	used_error(used, err);
 	if (used->has_key) {
 		drop_key(used);
 		invitation_store_changed(invitations);
 	}
-	return err_wrap(err, -EALREADY, "the invitation of %s was redeemed", name);
+	return err_wrap(err, -EALREADY, "the invitation for %s was redeemed", name);
 }
 
 int invitations_key(struct invitations *invitations, const void *identity, size_t len, usec_t now,
@@ -624,22 +624,22 @@ int invitations_why_not(struct invitations *invitations, const void *identity, s
 	e = invitations_do_find(invitations, identity, len);
 	if (!e)
 		return err_set(err, -ENOENT,
-			"this server made no such invitation (is it the one that made it, and was "
-			"the token copied completely?)");
+			"this server issued no such invitation (is this the inviting server, and "
+			"was the token copied completely?)");
 	if (invitations_is_open(e))
 		return 0;
 	switch (invitations_state_of(e)) {
 	case INVITATION_EXPIRED:
 		return err_set(err, -EKEYEXPIRED,
-			"expired at %s, make a new one with: collective invite %s",
+			"expired at %s; create a new one with: collective invite %s",
 			num_format_utc(e->expires, when), e->name);
 	case INVITATION_REVOKED:
 		if (was_replaced(invitations, e))
 			return err_set(err, -EKEYREVOKED,
-				"replaced at %s by a newer invitation of %s",
+				"replaced at %s by a newer invitation for %s",
 				num_format_utc(e->ended, when), e->name);
 		return err_set(err, -EKEYREVOKED,
-			"revoked at %s, make a new one with: collective invite %s",
+			"revoked at %s; create a new one with: collective invite %s",
 			num_format_utc(e->ended, when), e->name);
 	default:
 		return used_error(e, err);
@@ -657,7 +657,7 @@ int invitations_claim(struct invitations *invitations,
 	if (rc < 0)
 		return rc;
 	if (!privkey_hash_valid(redeemer))
-		return err_set(err, -EINVAL, "not the hash of a key");
+		return err_set(err, -EINVAL, "invalid key hash");
 	e = invitations_do_find(invitations, identity, INVITATION_IDENTITY_LEN);
 	if (e->state != INVITATION_PENDING) {
 		if (strcmp(e->redeemer, redeemer) == 0)
@@ -665,8 +665,8 @@ int invitations_claim(struct invitations *invitations,
 		if (e->state == INVITATION_USED)
 			return used_error(e, err);
 		return err_set(err, -EALREADY,
-			"being used by %s with another key since %s; if that was given up, make a "
-			"new one with: collective invite %s",
+			"being used by %s with another key since %s; if that attempt was "
+			"abandoned, create a new one with: collective invite %s",
 			e->address, num_format_utc(e->asked, when), e->name);
 	}
 	e->state = INVITATION_REDEEMING;

@@ -52,8 +52,8 @@ static int message_check_text(
 	if (strlen(s) > max)
 		return err_set(err, -EBADMSG, "'%s' is longer than %zu bytes", what, max);
 	if (!text_clean(s, kind))
-		return err_set(
-			err, -EBADMSG, "'%s' holds characters that are not printable ASCII", what);
+		return err_set(err, -EBADMSG,
+			"'%s' contains characters that are not printable ASCII", what);
 	return 0;
 }
 
@@ -187,7 +187,7 @@ static int get_etcd(const json *msg, struct enroll_request *ret, struct err *err
 		json_bool_or(object, "reached", false, &etcd.reached, err) < 0)
 		return -EBADMSG;
 	if (strlen(version) >= sizeof(etcd.version) || !text_clean(version, TEXT_LINE))
-		return err_set(err, -EBADMSG, "'version' of etcd is not a version");
+		return err_set(err, -EBADMSG, "invalid etcd 'version'");
 	snprintf(etcd.version, sizeof(etcd.version), "%s", version);
 	if (get_port(object, "client", &etcd.client_port, err) < 0 ||
 		get_port(object, "peer", &etcd.peer_port, err) < 0)

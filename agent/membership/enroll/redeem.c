@@ -163,7 +163,7 @@ static void redeem_after_binding(struct invitations_wait *wait, int rc, const ch
 		all->ops.redeem(&r->pub, all->arg);
 		return;
 	}
-	err_set(&err, rc, "cannot note who redeems the invitation of %s: %s", r->name, why);
+	err_set(&err, rc, "cannot record who is redeeming the invitation for %s: %s", r->name, why);
 	all->ops.refused(r->peer, r->name, err.text, all->arg);
 	redeem_refuse(r, ENROLL_UNAVAILABLE, err.text);
 	redeem_answer_all(r);
@@ -178,13 +178,13 @@ static void redeem_after_noting(struct invitations_wait *wait, int rc, const cha
 	if (rc == 0) {
 		all->answered++;
 	} else {
-		err_set(&err, rc, "%s was registered but is not let in: %s", r->name, why);
+		err_set(&err, rc, "%s was registered but not admitted: %s", r->name, why);
 		if (rc == -EKEYREVOKED)
 			redeem_refuse(r, ENROLL_BAD_TOKEN, why);
 		else
 			redeem_refuse(r, ENROLL_UNAVAILABLE,
-				"the server cannot write its file of invitations; try again with "
-				"the same invitation when that is fixed");
+				"the server cannot write its invitations file; try again with the "
+				"same invitation when that is fixed");
 	}
 	all->ops.answered(&r->pub, rc, err.text, all->arg);
 	redeem_answer_all(r);
@@ -227,7 +227,7 @@ int redeem_ask(struct redeems *all, const unsigned char identity[INVITATION_IDEN
 		return -EACCES;
 	}
 	if (strcmp(invitation.name, request->name) != 0)
-		return err_set(err, -EACCES, "it was made for %s, not for %s", invitation.name,
+		return err_set(err, -EACCES, "it was issued for %s, not for %s", invitation.name,
 			request->name);
 	if (csr_check(request->csr, key, err) < 0)
 		return err_wrap(err, -EBADMSG, "the certificate request was not accepted");

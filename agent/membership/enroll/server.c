@@ -215,12 +215,12 @@ static void enroll_conn_on_ready(void *arg)
 		return;
 	}
 	if (!identity) {
-		enroll_conn_refuse(c, ENROLL_BAD_TOKEN, NULL, "none was offered");
+		enroll_conn_refuse(c, ENROLL_BAD_TOKEN, NULL, "no token was presented");
 		return;
 	}
 	known = invitations_find(c->server->invitations, identity, len, now, &invitation);
 	if (invitations_why_not(c->server->invitations, identity, len, now, &why) == 0)
-		err_set(&why, 0, "it was not proved");
+		err_set(&why, 0, "the client did not prove that it has the token");
 	enroll_conn_refuse(c, ENROLL_BAD_TOKEN, known ? invitation.name : NULL, why.text);
 }
 
@@ -498,7 +498,7 @@ int enroll_server_new(struct enroll_server **ret, struct loop *loop,
 		rc = net_listener_set_backlog(s->listener, SHARED_BACKLOG, err);
 	if (rc < 0) {
 		enroll_server_free(s);
-		return err_wrap(err, rc, "cannot take joiners");
+		return err_wrap(err, rc, "cannot accept join requests");
 	}
 	s->sweep = loop_timer_new(loop, "invitations expire", enroll_server_on_sweep, s);
 	loop_timer_after(s->sweep, SWEEP_INTERVAL);

@@ -341,7 +341,7 @@ static void hooks_queue_drop_oldest(struct hooks_queue *queue)
 	queue->dropped++;
 	if (log_limit_pass(&queue->over_limit, loop_now(queue->rt->loop), &left_out))
 		log_warning("hooks",
-			"%s is dropped: events arrive faster than the hooks run (%" PRIu64
+			"%s was dropped: events arrive faster than the hooks run (%" PRIu64
 			" were dropped so far)",
 			oldest->hook, queue->dropped);
 	hooks_queue_drop(queue, oldest);
@@ -525,7 +525,7 @@ static void hooks_queue_free(struct hooks_queue *queue)
 	if (!queue)
 		return;
 	if (queue->child)
-		log_warning("hooks", "%s: %s is killed, because the agent is stopping",
+		log_warning("hooks", "%s: %s was killed because the agent is stopping",
 			hooks_queue_first(queue)->hook, queue->programs.paths[queue->at]);
 	worker_forget(queue->search);
 	child_free(queue->child);

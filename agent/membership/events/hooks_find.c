@@ -145,10 +145,9 @@ static void hooks_find_add_folder(struct hooks_programs *programs, const char *f
 		if (programs->n < HOOKS_PROGRAMS_MAX)
 			hooks_find_add_program(programs, path);
 		else
-			hooks_find_refuse(programs,
-				xasprintf("%s is one more than the %d programs that an event may "
-					  "have",
-					path, HOOKS_PROGRAMS_MAX));
+			hooks_find_refuse(
+				programs, xasprintf("%s exceeds the limit of %d programs per event",
+						  path, HOOKS_PROGRAMS_MAX));
 	}
 	list_free(names, n);
 }
@@ -198,7 +197,7 @@ static void hooks_find_misnamed(struct hooks_programs *programs, const char *fol
 
 		if (meant && programs->n_misnamed < HOOKS_REFUSED_MAX)
 			hooks_find_add(&programs->misnamed, &programs->n_misnamed,
-				xasprintf("%s/%s: there is no such event, did you mean %s?", folder,
+				xasprintf("%s/%s: unknown event (did you mean '%s'?)", folder,
 					names[i], meant));
 	}
 	list_free(names, n);

@@ -114,7 +114,7 @@ static void hooks_results_log(const struct result *result)
 
 	if (*result->why)
 		log_warning("hooks", "%s: %s%s%s", result->run.event, result->why,
-			*output ? "; it said: " : "", output);
+			*output ? "; output: " : "", output);
 	else
 		log_debug("hooks", "%s: %s succeeded after %s", result->run.event, result->program,
 			num_format_duration(result->run.took, took));

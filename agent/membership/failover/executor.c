@@ -344,7 +344,7 @@ static void executor_log_orphans(struct failover_executor *ex)
 	for (size_t i = 0; i < n && rc == 0; i++)
 		rc = buf_printf(&list, "%s%s", i ? ", " : "", names[i]);
 	if (n == 0)
-		text = xstrdup("no node is orphaned any more");
+		text = xstrdup("no orphaned nodes remain");
 	else
 		text = xasprintf(
 			"%zu %s orphaned, neither the manager nor any candidate is active: %s%s", n,
@@ -362,9 +362,9 @@ static void executor_log_invalid(struct failover_executor *ex)
 	if (n == ex->logged_invalid)
 		return;
 	ex->logged_invalid = n;
-	text = n == 0 ? xstrdup("all candidates can be used again")
+	text = n == 0 ? xstrdup("all manager candidates are valid again")
 		      : xasprintf("%s%s", first,
-				n == 1 ? "" : " (and others, whose candidates can't be used)");
+				n == 1 ? "" : " (other nodes also have invalid candidates)");
 	report_change(ex->invalid_report, n > 0, text);
 }
 
@@ -555,7 +555,7 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 	if (!executor_still_wanted(ex, db, move, &node))
 		return SKIPPED;
 	if (move_compares(db, node, compares_add, g, &err) < 0) {
-		log_debug("failover", "%s is left where it is: %s", name, err.text);
+		log_debug("failover", "not moving %s: %s", name, err.text);
 		compares_drop_new(g);
 		return SKIPPED;
 	}
@@ -929,7 +929,7 @@ static void executor_on_order_removed(const struct etcd_result *result, void *ar
 		log_info("failover", "rebalancing is done");
 		member_expect(ex->env->member, result->reply->header.revision);
 	} else {
-		log_debug("failover", "the order to rebalance can't be removed: %s", result->text);
+		log_debug("failover", "cannot remove the rebalance request: %s", result->text);
 	}
 }
 

@@ -58,8 +58,8 @@ struct failover_executor_counts {
 };
 /* The warning while there are more members than an agent can know (roster_over_limit()). */
 #define FAILOVER_OVER_LIMIT                                                                        \
-	"there are more members than an agent knows: nodes whose manager is none of those it "     \
-	"knows stay where they are; delete members that are not used (collective delete), then "   \
+	"there are more members than an agent can track: nodes with an untracked manager will "    \
+	"not be moved; delete unused members (collective delete), then "                           \
 	"restart the agents"
 void failover_executor_counts(
 	const struct failover_executor *executor, struct failover_executor_counts *ret);

@@ -210,7 +210,8 @@ static int node_scan_select(struct node_scan *s, const struct db *db, struct err
 		return err_set(err, -EINVAL, "Target not found - Invalid Noderange: %s", why.text);
 	if (rc < 0)
 		log_warning("failover",
-			"the rebalancing ends, because its noderange is invalid now: %s", why.text);
+			"rebalancing stopped because its noderange is no longer valid: %s",
+			why.text);
 	return 0;
 }
 

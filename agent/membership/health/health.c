@@ -45,9 +45,9 @@ static char *health_text_of(const struct health *h, const struct etcd_dead *dead
 		return xasprintf("the database is not being replicated to %s%s", buf_cstr(&names),
 			rc < 0 ? "; …" : "");
 	if (n == 1)
-		return xasprintf("an etcd member does not answer: %s", buf_cstr(&names));
-	return xasprintf(
-		"%zu etcd members do not answer: %s%s", n, buf_cstr(&names), rc < 0 ? "; …" : "");
+		return xasprintf("an etcd member is not responding: %s", buf_cstr(&names));
+	return xasprintf("%zu etcd members are not responding: %s%s", n, buf_cstr(&names),
+		rc < 0 ? "; …" : "");
 }
 
 /* The other faults of the built-in etcd have findings of their own, and so has a lack of quorum. */
@@ -109,7 +109,7 @@ static void health_on_judged(void *arg)
 		report_change(h->report, text,
 			text	 ? text
 			: h->own ? "the database is being replicated to all of its servers again"
-				 : "all etcd members answer again");
+				 : "all etcd members are responding again");
 	free(h->text);
 	h->text = text;
 }

@@ -167,8 +167,8 @@ static bool is_translated(const struct enroll_redeem *r)
 static void explain_translation(const struct enroll_redeem *r, struct err *ret)
 {
 	err_set(ret, 0,
-		"the connection of %s arrives from %s, which is not its address: " REACH_NO_NAT
-		"; route between their networks, or use a VPN",
+		"the connection from %s has the source address %s, which is not its "
+		"address: " REACH_NO_NAT "; route between their networks, or use a VPN",
 		r->name, r->peer);
 }
 
@@ -236,8 +236,8 @@ static void join_etcd_explain(const struct enroll_request *request, struct err *
 {
 	if (text_starts(request->version, "0.1."))
 		err_set(ret, 0,
-			"this collective uses the built-in etcd, which collective %s on %s can't "
-			"take part in: upgrade it there to " PACKAGE_VERSION,
+			"this collective uses the built-in etcd, which collective %s on %s does "
+			"not support: upgrade it there to " PACKAGE_VERSION,
 			request->version, request->name);
 	else
 		err_set(ret, 0,
@@ -328,8 +328,8 @@ static void admission_on_registered(int rc, const char *why, int64_t revision UN
 	if (rc == -ENOTUNIQ && !redeem->request->replaces_key) {
 		err_set(&text, rc,
 			"%s: upgrade collective there to " PACKAGE_VERSION
-			", which makes a new key; on a "
-			"server that is no member, collective gencert does that, too",
+			", which generates a new key; on a server that is not a member, collective "
+			"gencert also generates one",
 			why);
 		why = text.text;
 	}
@@ -405,7 +405,7 @@ static int admission_check(
 		else if (text_eq(m->name, record->name) && same_key && !same_place)
 			return err_set(err, -EBUSY,
 				"%s is active at %s, with the same key as this server: invite this "
-				"server under a name of its own",
+				"server under a different name",
 				m->name, address);
 		else if (!text_eq(m->name, record->name) && claimed)
 			return err_set(err, -EADDRINUSE,
@@ -479,12 +479,13 @@ static void join_listener_on_answered(
 	const struct enroll_redeem *redeem, int rc, const char *why, void *arg UNUSED)
 {
 	if (rc < 0) {
-		log_error("enroll", "%s from %s is registered, but could not be answered: %s",
+		log_error("enroll",
+			"%s from %s is registered, but the response could not be sent: %s",
 			redeem->name, redeem->peer, why);
 		return;
 	}
 	log_info("enroll", "%s joined from %s", redeem->name, redeem->peer);
-	log_info(LOG_AUDIT, "the keys of the collective were given to %s at %s, for its invitation",
+	log_info(LOG_AUDIT, "sent the collective's keys to %s at %s, which redeemed its invitation",
 		redeem->name, redeem->peer);
 }
 
@@ -497,7 +498,7 @@ static void join_listener_on_refused(const char *peer, const char *name, const c
 	if (!log_limit_pass(&listener->refusals, loop_now(listener->config.rt->loop), &left_out))
 		return;
 	if (left_out)
-		snprintf(others, sizeof(others), " (%u others since the last such line)", left_out);
+		snprintf(others, sizeof(others), " (%u similar messages suppressed)", left_out);
 	log_warning("enroll", "%s (%s) was refused: %s%s", peer, name ? name : "unknown token", why,
 		others);
 }
@@ -666,7 +667,8 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 	}
 	loop_timer_after(listener->retry, RETRY);
 	err_set(err, rc, "%s", listener->error.text);
-	return err_wrap(err, rc, "nobody can join here, and no other member can reach this one");
+	return err_wrap(
+		err, rc, "this server cannot accept joins or connections from other members");
 }
 
 struct invitations *join_listener_invitations(struct join_listener *listener)
@@ -699,7 +701,8 @@ void join_listener_certificate_changed(struct join_listener *listener)
 	if (rc == 0)
 		rc = enroll_server_set_certificate(listener->server, id->certificate, key, &err);
 	if (rc < 0)
-		log_error("enroll", "the new certificate can't be used for joiners: %s", err.text);
+		log_error("enroll", "the new certificate can't be used for join requests: %s",
+			err.text);
 }
 
 const char *join_listener_error(const struct join_listener *listener)

@@ -60,8 +60,8 @@ static void cluster_identity_hold(struct cluster_identity *cluster, char *why)
 	if (state_save_hold(cluster->state, cluster->collective_id, why, &err) < 0)
 		log_warning("state", "%s", err.text);
 	log_error("member",
-		"%s; this member neither follows nor writes until you have checked etcd and run: "
-		"collective adopt",
+		"%s; this member will not read or write changes until you have checked etcd and "
+		"run: collective adopt",
 		why);
 	cluster->held(cluster->arg);
 }
@@ -91,7 +91,7 @@ static void cluster_identity_on_answer(const struct etcd_result *result, void *a
 	if (result->outcome != ETCD_OK)
 		loop_timer_after(cluster->read_again, RETRY_PAUSE);
 	else if (revision >= cluster->suspected)
-		log_info("etcd", "a single answer was older than it should be; etcd itself is not");
+		log_info("etcd", "one response was stale, but etcd has not been rolled back");
 	else
 		cluster_identity_went_back(cluster, cluster->suspected, revision);
 }

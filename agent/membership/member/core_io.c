@@ -130,7 +130,7 @@ static void core_io_note_space(struct request *r, const struct etcd_result *resu
 		free(c->nospace);
 		c->nospace = xstrdup(result->text);
 	} else if (result->outcome == ETCD_OK && c->nospace) {
-		log_info("etcd", "there is space again");
+		log_info("etcd", "the database has free space again");
 		free(TAKE(c->nospace));
 	}
 }
@@ -247,7 +247,8 @@ static void core_io_on_txn(const struct etcd_result *result, void *arg)
 			(reply.outcome == OUTCOME_REFUSED || reply.outcome == OUTCOME_OK) &&
 			core_io_parse_own(r->core_io, result->reply, &leader, &active, &member);
 	if (!reply.has_own && r->action.kind == ACTION_CONFIRM && reply.outcome == OUTCOME_OK)
-		reply.text = "the collective key was changed, and the new one is not here yet";
+		reply.text = "the collective key was changed, and this member has not received the "
+			     "new key yet";
 	if (reply.has_own) {
 		reply.own.leader = leader.info;
 		reply.own.active = active.info;
@@ -425,7 +426,7 @@ static void core_io_save_lease(struct request *r)
 	int rc = state_save_lease(c->config.state, id->bundle->id, id->name, &lease, &err);
 
 	if (rc < 0)
-		log_warning("lease", "the lease can't be kept for a restart: %s", err.text);
+		log_warning("lease", "cannot save the lease for the next start: %s", err.text);
 	r->reply = (struct reply){
 		.id = r->action.id, .outcome = rc < 0 ? OUTCOME_ERROR : OUTCOME_OK, .text = ""};
 	r->local = loop_defer_new(c->config.rt->loop, core_io_on_local, r);

@@ -24,7 +24,7 @@ static int etcdconf_read_text(
 	if (rc == 0)
 		rc = textfile_read(path, &b, err);
 	if (rc == 0 && b.len && strlen(b.data) != b.len)
-		rc = err_set(err, -EINVAL, "%s holds a NUL byte", path);
+		rc = err_set(err, -EINVAL, "%s contains a NUL byte", path);
 	if (rc == 0)
 		*ret = buf_take(&b);
 	buf_wipe(&b);
@@ -234,8 +234,8 @@ int etcdconf_check_reachable(const struct conf *conf, struct err *err)
 		if (conf_url_is_loopback(conf->etcd.endpoints.url[i]))
 			return err_set(err, -EADDRNOTAVAIL,
 				"the etcd endpoint %s is a loopback address, which the invited "
-				"server can't reach: name etcd by an address that all members "
-				"reach in etcd.endpoints (or, for several agents on one host, set "
+				"server can't reach: set etcd.endpoints to an address that all "
+				"members can reach (or, for several agents on one host, set "
 				"etcd.allow_loopback = true)",
 				conf->etcd.endpoints.url[i]);
 	}

@@ -129,11 +129,11 @@ static int founding_verdict(const struct etcd_reply *reply, struct err *err, voi
 	struct err why = {""};
 
 	if (reply->n_ops != 1 || op->kind != ETCD_OP_GET)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	if (!op->n_kvs)
 		return err_set(err, -EEXIST,
-			"etcd holds records of members below %smembers/ but no collective: if they "
-			"are no longer used, remove them with: collective etcdctl del --prefix %s",
+			"etcd holds member records below %smembers/ but no collective: if they are "
+			"no longer used, remove them with: collective etcdctl del --prefix %s",
 			prefix, prefix);
 	if (collective_record_decode(&there, op->kvs->value, op->kvs->value_len, &why) < 0)
 		return err_set(err, -EEXIST, "the key %s in etcd can't be parsed (%s)",
@@ -240,19 +240,18 @@ static void founding_on_change(int rc, const char *why, int64_t revision, void *
 	}
 	if (rc == -ETIMEDOUT && f->bundle->own_etcd)
 		err_set(&err, rc,
-			"the built-in etcd was started, but does not answer: %s (its log "
-			"says more: "
-			"journalctl -u collectived-etcd)",
+			"the built-in etcd was started, but is not responding: %s (for details, "
+			"see journalctl -u collectived-etcd)",
 			why);
 	else if (rc == -ETIMEDOUT)
 		err_set(&err, rc,
-			"etcd can't be reached: %s (is etcd running, and are etcd.endpoints in "
-			"collective.conf right?)",
+			"etcd can't be reached: %s (is etcd running, and is etcd.endpoints in "
+			"collective.conf correct?)",
 			why);
 	else if (rc == -EINPROGRESS)
 		err_set(&err, rc,
 			"it is not known whether the collective was founded (%s): run the same "
-			"command again, it continues where this one stopped",
+			"command again to resume",
 			why);
 	else
 		err_set(&err, rc, "%s", why);
@@ -525,11 +524,9 @@ static int founder_check(const struct founder *f, struct err *err)
 		return err_set(err, -ESHUTDOWN, "collectived is stopping");
 	if (founder_is_localhost(id->name))
 		return err_set(err, -EINVAL,
-			"this server is named localhost, as every other is: give it a name of its "
-			"own "
+			"this server is named localhost, which is not unique: rename it "
 			"(hostnamectl set-hostname NAME, or member.name in collective.conf), "
-			"restart "
-			"collectived and run this command again");
+			"restart collectived and run this command again");
 	/* a member whose agent could not start the membership must not found another collective */
 	if (id->bundle)
 		return err_set(err, -EEXIST,

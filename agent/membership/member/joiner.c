@@ -114,7 +114,7 @@ static void joiner_finish(struct joiner *j, int rc, const char *why)
 	struct joiner_result result = {.rc = rc,
 		.new_key = !j->fresh.key ? NULL
 			   : refusal	 ? refusal
-					 : "an earlier attempt was refused with the former one",
+					 : "an earlier attempt with the old key was refused",
 		.why = text.text,
 		.made_certificate = j->made_certificate,
 		.backup = j->installation ? j->installation->backup : NULL};
@@ -226,7 +226,7 @@ static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct
 	int rc;
 
 	if (reply->n_ops != 2)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	if (!reply->ops[0].n_kvs)
 		return err_set(err, -ENOENT, "the etcd reached from here holds no collective");
 	rc = collective_record_decode(
@@ -254,8 +254,8 @@ static void joiner_explain_etcd(const struct joiner *j, const char *why, int rc,
 	bool own = j->bundle->own_etcd;
 
 	err_set(err, rc, "etcd can't be reached from here: %s%s%s", why,
-		own ? "; if a firewall of the servers that keep the database is in the way, "
-		      "for example, run there: "
+		own ? "; if a firewall on the database servers is blocking access, "
+		      "run there, for example: "
 		    : "",
 		own ? remedy : "");
 }
@@ -336,7 +336,7 @@ static bool joiner_probe_again(struct joiner *j)
 		j->probe = loop_timer_new(j->config.rt->loop, "join", joiner_ask, j);
 		j->deadline = now + LOOK_TIMEOUT;
 		log_info("join",
-			"a port is closed, perhaps because etcd's voters change: asking again");
+			"a port is closed, possibly because etcd's voters are changing; retrying");
 	}
 	if (now >= j->deadline)
 		return false;
@@ -355,7 +355,8 @@ static void joiner_on_reached(int rc, const char *why, const char *host, int por
 		j->inviters_firewall, j->config.rt->conf, reach_inviter_port(j->server), port);
 	struct err cause = {""}, err = {""};
 	bool firewall = false, inviter = text_eq(host, j->target);
-	const char *there = inviter ? "; there: " : "; for a firewall, for example, run there: ";
+	const char *there =
+		inviter ? "; there: " : "; if a firewall is the cause, run there, for example: ";
 
 	reach_free(TAKE(j->reach));
 	if (rc >= 0) {
@@ -441,7 +442,8 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 	}
 	if (result->code == ENROLL_REACH && j->reached) {
 		joiner_finish(j, -EPROTO,
-			"the inviter asks again for a check of its ports: run this command again");
+			"the inviting server requested another check of its ports: run this "
+			"command again");
 		return;
 	}
 	if (result->code == ENROLL_REACH) {
@@ -472,7 +474,8 @@ int joiner_check_token(
 		if (configured && !text_eq(configured, ret_name))
 			rc = err_set(err, -EINVAL,
 				"the invitation is for %s, but collective.conf says member.name = "
-				"\"%s\": ask for an invitation of that name, or change member.name",
+				"\"%s\": ask for an invitation for that name, or change "
+				"member.name",
 				ret_name, configured);
 	}
 	token_wipe(&token);

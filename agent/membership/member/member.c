@@ -171,7 +171,7 @@ bool member_erased(const struct member *m)
 const char *member_removed(const struct member *m)
 {
 	if (member_erased(m))
-		return "etcd was emptied, and lists no member any more; collective dump "
+		return "etcd was emptied and no longer lists any members; collective dump "
 		       "--without-quorum DIR saves the nodes from this server's cache";
 	return coord_removed(m->coord) ? coord_membership(m->coord)->reason : NULL;
 }
@@ -205,9 +205,9 @@ const char *member_trouble(struct member *m)
 	else if (coord_refused(m->coord))
 		text = xstrdup(coord_membership(m->coord)->reason);
 	else if (moving_moved(member_moving(m)))
-		text = xstrdup("the collective has left the etcd that this member uses; if that "
-			       "lasts, collective.conf names the former one: remove etcd.endpoints "
-			       "there, and restart collectived");
+		text = xstrdup("the collective has left the etcd that this member uses; if this "
+			       "persists, collective.conf still specifies the old etcd: remove "
+			       "etcd.endpoints there, and restart collectived");
 	/* a member that does not lead makes no further write of its own that would end the error */
 	else if (m->core_io && core_io_nospace(m->core_io) && etcd_write_error(m->etcd))
 		text = xstrdup(core_io_nospace(m->core_io));
@@ -379,7 +379,7 @@ static struct coord *make_coord(
 	if (cc.promised && lease.ttl > cc.ttl)
 		log_info("lease",
 			"the shorter member.ttl applies in %" PRId64
-			" s: the guard may still have a deadline of the former one",
+			" s: the guard may still have a deadline based on the old value",
 			lease.ttl - cc.ttl);
 	return coord_new(&cc, loop_now(m->loop));
 }

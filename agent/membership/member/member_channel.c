@@ -129,7 +129,7 @@ static int on_trust(const char *certificate, struct err *err, void *arg)
 	if (rc < 0)
 		return rc;
 	if (text_eq(cert->hash, config->rt->identity->key_hash))
-		return err_set(err, -ELOOP, "this is the address of this server itself");
+		return err_set(err, -ELOOP, "that is this server's own address");
 	return cert_check_issuer(certificate, config->rt->identity->bundle->ca_certificate, err);
 }
 
@@ -147,8 +147,8 @@ static int on_identify(const char **ret_certificate, char **ret_key, struct err 
 
 	*ret_certificate = config->rt->identity->certificate;
 	if (!*ret_certificate)
-		return err_set(err, -ENOENT,
-			"this server has no certificate to show: run collective gencert");
+		return err_set(
+			err, -ENOENT, "this server has no certificate: run collective gencert");
 	return privkey_pem(config->rt->identity->key, ret_key, err);
 }
 

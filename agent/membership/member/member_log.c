@@ -94,7 +94,7 @@ static void member_log_check(struct member_log *log, const struct roster_member 
 		k = member_log_add(log, m->name);
 	k->seen = true;
 	if (log->begun && is_new)
-		member_log_report(k, false, "is a member now", m->voting ? "" : " (nonvoting)");
+		member_log_report(k, false, "is now a member", m->voting ? "" : " (nonvoting)");
 	if (log->begun && m->is_active != k->active) {
 		if (m->is_active)
 			member_log_report(k, false, "is active, at ", m->active.value);
@@ -117,9 +117,9 @@ static void member_log_check_leader(struct member_log *log, const struct roster 
 		return;
 	/* a voting member logs the lack of a leader as part of the election */
 	if (leader)
-		log_info("registry", "%s leads", name);
+		log_info("registry", "%s is the leader", name);
 	else if (!self || !self->voting)
-		log_info("registry", "nobody leads");
+		log_info("registry", "there is no leader");
 }
 
 void member_log_update(struct member_log *log, const struct roster *roster)
@@ -150,6 +150,7 @@ void member_log_update(struct member_log *log, const struct roster *roster)
 	member_log_check_leader(log, roster);
 	if (!log->begun)
 		log_info("registry", "%u %s, %u active; %s%s", n, n == 1 ? "member" : "members",
-			active, *log->leader ? "the leader is " : "nobody leads", log->leader);
+			active, *log->leader ? "the leader is " : "there is no leader",
+			log->leader);
 	log->begun = true;
 }

@@ -21,12 +21,12 @@ static void moving_explain(struct moving *m)
 	m->why[0] = '\0';
 	if (m->moved)
 		snprintf(m->why, sizeof(m->why),
-			"the collective has moved to another etcd, and this member follows: try "
-			"again in a moment");
+			"the collective has moved to another etcd, and this member is switching "
+			"over: try again in a moment");
 	else if (m->create && m->record.fence)
 		snprintf(m->why, sizeof(m->why),
 			"nothing can be changed while %s moves the collective to another etcd: try "
-			"again in a moment, or end that with: collective migrate stop",
+			"again in a moment, or cancel the migration with: collective migrate stop",
 			m->record.by);
 }
 

@@ -161,7 +161,7 @@ static const struct cause {
 	const char *there,
 		*unknown; /* else: depending on whether the server is known to be there */
 } causes[] = {
-	{ENOENT, .local = "can't resolve that name: correct it, or enter it in DNS or /etc/hosts"},
+	{ENOENT, .local = "can't resolve that name: correct it, or add it to DNS or /etc/hosts"},
 	{ENETUNREACH, .local = NO_ROUTE},
 	{EADDRNOTAVAIL, .local = NO_ROUTE},
 	{EAFNOSUPPORT, .local = "has no IPv6: use an IPv4 address"},
@@ -171,8 +171,8 @@ static const struct cause {
 			 "firewall"},
 	{EHOSTUNREACH, .there = REJECTS, .unknown = NO_HOST},
 	{EACCES, .there = REJECTS, .unknown = NO_HOST},
-	{ECONNREFUSED, .there = "nothing listens on that port, or " REJECTS,
-		.unknown = "nothing listens on that port, or " REJECTS},
+	{ECONNREFUSED, .there = "nothing is listening on that port, or " REJECTS,
+		.unknown = "nothing is listening on that port, or " REJECTS},
 	{ETIMEDOUT, .there = "a firewall drops the packets",
 		.unknown = "a firewall drops the packets, or the address is wrong, or the server "
 			   "is off"},
@@ -192,7 +192,7 @@ bool reach_explain(int rc, bool there, const char *firewall, const char *from, s
 		return there || rc == -ECONNREFUSED || rc == -ETIMEDOUT ||
 		       text_eq(firewall, "firewalld");
 	}
-	err_set(ret, rc, "the network is not known to be the cause");
+	err_set(ret, rc, "no network problem was identified");
 	return false;
 }
 
@@ -207,9 +207,8 @@ bool reach_explain_etcd(
 	else
 		err_set(ret, rc,
 			"%s. etcd listens only at %s: if this server has no route to it, add one, "
-			"or "
-			"set member.address on one member after the other to an address that all "
-			"servers reach, and restart collectived there",
+			"or set member.address on each member in turn to an address that all "
+			"servers can reach, and restart collectived there",
 			cause.text, host);
 	return closed;
 }
@@ -220,7 +219,7 @@ void reach_report(const struct conf *conf, const char *from, const char *to, boo
 	CLEANUP(freep) char *command = NULL;
 	const char *example = here ? "" : ", for example";
 	CLEANUP(freep)
-	char *head = xasprintf("%s does not reach port %d/tcp of %s", from, port, to);
+	char *head = xasprintf("%s cannot reach port %d/tcp of %s", from, port, to);
 	struct err cause;
 
 	if (rc == 0) {
@@ -267,8 +266,8 @@ void reach_report_inviter(
 		"there: %s",
 		why, cause.text,
 		rc == -ECONNREFUSED
-			? ". Check that collectived runs there and has made the invitation; "
-			  "for another member.port join SERVER:PORT"
+			? ". Check that collectived is running there and issued the invitation; if "
+			  "it uses a different member.port, join SERVER:PORT"
 			: "",
 		port, conf->etcd.client_port, conf->etcd.peer_port, command);
 }

@@ -78,7 +78,7 @@ int registry_may_write(const struct member *member, struct err *err)
 	member_fence(member, &fence);
 	if (!fence.may_write)
 		return err_set(err, -EACCES, "%s",
-			fence.why_not ? fence.why_not : "this member may not write");
+			fence.why_not ? fence.why_not : "this member is not allowed to write");
 	return 0;
 }
 
@@ -87,8 +87,8 @@ int registry_room(const struct roster *roster, const char *name, struct err *err
 	if (!roster_full(roster, name))
 		return 0;
 	return err_set(err, -ENOSPC,
-		"the collective has %d members, and may have no more: delete those that are not "
-		"used (collective delete)",
+		"the collective has reached the limit of %d members: delete unused members "
+		"(collective delete)",
 		ROSTER_MEMBERS_MAX);
 }
 
@@ -279,8 +279,8 @@ static int registry_check_keeper(
 			return 0;
 	}
 	return err_set(err, -EBUSY,
-		"%s was to keep the database without %s, but has just been deleted: run the same "
-		"command again",
+		"%s was due to host the database without %s, but has just been deleted: run the "
+		"same command again",
 		text_after(job->keeper_key, job->records), job->record.name);
 }
 
@@ -304,8 +304,8 @@ static int registry_judge(struct registry_job *job, const struct etcd_reply *rep
 		return 0;
 	if (only_if_there && (!there->info.valid || !text_eq(there->record.key, job->record.key)))
 		return err_set(err, -ENOENT,
-			"%s was deleted from the collective after this invitation was used: make a "
-			"new one with: collective invite %s",
+			"%s was deleted from the collective after this invitation was used: create "
+			"a new one with: collective invite %s",
 			job->record.name, job->record.name);
 	/* the record may differ in its role, which a later invitation may have changed */
 	if (only_if_there)
@@ -332,7 +332,7 @@ static int registry_verdict(const struct etcd_reply *reply, struct err *err, voi
 	struct view_active active;
 
 	if (reply->n_ops != READS)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	for (size_t i = 0; i < READS; i++)
 		kv[i] = reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
 	view_member(&own, id->name, kv[READ_OWN], id->bundle, id->key_hash);

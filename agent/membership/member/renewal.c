@@ -39,9 +39,11 @@ static void warn_of_expiry(struct renewal *r, usec_t left)
 			return;
 		r->warned_days = days[i];
 		if (left <= 0)
-			log_error("certificate", "it has expired: run collective gencert");
+			log_error("certificate",
+				"this server's certificate has expired: run collective gencert");
 		else
-			log_warning("certificate", "it expires in %s: run collective gencert",
+			log_warning("certificate",
+				"this server's certificate expires in %s: run collective gencert",
 				num_format_duration(left, text));
 		return;
 	}
@@ -58,13 +60,13 @@ static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret
 	if (!id->certificate && !(*r->config.member && member_active(*r->config.member)))
 		return false;
 	if (!id->certificate)
-		*ret_why = "there was none that matches the key";
+		*ret_why = "no certificate matched the key";
 	else if (cert_check_issuer(id->certificate, id->bundle->ca_certificate, NULL) < 0)
-		*ret_why = "it was not the collective's";
+		*ret_why = "it was not issued by the collective's CA";
 	else if (cert_renewal_due(id->facts, now))
 		*ret_why = now < id->facts->not_before
-				   ? "it was not valid yet: the clock was ahead when it was made"
-				   : "two thirds of its life were over";
+				   ? "it was not valid yet: the clock was ahead when it was issued"
+				   : "two thirds of its lifetime had passed";
 	else
 		return false;
 	return true;
@@ -77,7 +79,7 @@ static void renewal_on_made(int rc, const char *error, void *arg)
 	r->maker = NULL;
 	if (rc < 0) {
 		if (!text_eq(error, r->error.text))
-			log_error("certificate", "it is due for renewal (%s), but: %s", r->why,
+			log_error("certificate", "renewal is due (%s), but failed: %s", r->why,
 				error);
 		err_set(&r->error, rc, "%s", error);
 		loop_timer_after(r->timer, SOON);

@@ -123,12 +123,12 @@ int state_open(struct state **ret, const char *folder, struct err *err)
 	state->lock = state->file_lock = -1;
 	state->folder = xstrdup(folder);
 	state->lease = (struct state_file){.what = "the lease", .path = file_join(folder, "lease")};
-	state->etcd = (struct state_file){
-		.what = "which etcd is followed", .path = file_join(folder, "etcd")};
-	state->hold = (struct state_file){
-		.what = "whether the member is on hold", .path = file_join(folder, "hold")};
+	state->etcd =
+		(struct state_file){.what = "etcd's cluster ID", .path = file_join(folder, "etcd")};
+	state->hold =
+		(struct state_file){.what = "the hold state", .path = file_join(folder, "hold")};
 	state->old_leases = (struct state_file){
-		.what = "whether etcd has just returned", .path = file_join(folder, "old-leases")};
+		.what = "the etcd recovery state", .path = file_join(folder, "old-leases")};
 	rc = file_make_folder(folder, 0700, err);
 	if (rc == 0)
 		rc = take_lock(state, err);
@@ -216,11 +216,11 @@ static void on_state_written(int rc, const char *why, void *arg)
 	if (rc < 0 && !before) {
 		CLEANUP(freep)
 		char *text =
-			xasprintf("%s can't be kept for a restart: %s", write->file->what, why);
+			xasprintf("cannot save %s for the next start: %s", write->file->what, why);
 
 		report_change(state->report, true, text);
 	} else if (before && !is_troubled(state)) {
-		report_change(state->report, false, "the state folder can be written again");
+		report_change(state->report, false, "the state folder is writable again");
 	}
 }
 

@@ -116,8 +116,8 @@ static void watch_dispatch_take_member(
 
 	if (!name_valid(name)) {
 		if (!deleted && invalid_keys_add(d->invalid, kv->key, kv->mod_revision))
-			log_warning("registry",
-				"a key below members/ is ignored: its name can't be a member's");
+			log_warning(
+				"registry", "ignoring a key below members/: invalid member name");
 		return;
 	}
 	if (watch_dispatch_defer(d, &d->records, name, kv, deleted))
@@ -194,12 +194,12 @@ static void watch_dispatch_take_collective(struct watch_dispatch *d, const struc
 			invalid_keys_remove(d->invalid, kv->key);
 			return;
 		}
-		err_set(&err, -EINVAL, "it is %s's, not %s's", record.id,
+		err_set(&err, -EINVAL, "its ID is %s, expected %s", record.id,
 			d->config.identity->bundle->id);
 	}
 	if (invalid_keys_add(d->invalid, kv->key, kv->mod_revision))
-		log_error("registry", "the key %s in etcd is not this collective's: %s", kv->key,
-			err.text);
+		log_error("registry", "the key %s in etcd does not belong to this collective: %s",
+			kv->key, err.text);
 }
 
 static void watch_dispatch_take_rekey(

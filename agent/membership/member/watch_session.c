@@ -98,8 +98,8 @@ static void watch_session_on_own_deleted(struct watch_session *s)
 	if (is_deleted(s))
 		return;
 	s->deleted_at = loop_now(s->config.rt->loop);
-	log_warning(
-		"sync", "this member's record is gone from the registry: nothing more is followed");
+	log_warning("sync",
+		"this member's record is gone from the registry: no longer following changes");
 }
 
 /* ---- what sync delivers ---- */
@@ -237,7 +237,7 @@ static void watch_session_dispatch_copy(struct watch_session *s)
 	struct etcd_status etcd;
 
 	if (!replica_has_registry(s->replica)) {
-		etcd_sync_again(s->sync, "the cache has more keys of members than can be kept");
+		etcd_sync_again(s->sync, "the cache contains too many member keys");
 		return;
 	}
 	etcd_status(s->config.etcd, &etcd);
@@ -279,8 +279,8 @@ static void watch_session_on_other_history(int64_t revision, void *arg)
 {
 	struct watch_session *s = arg;
 	CLEANUP(freep)
-	char *why = xasprintf("etcd went back: what it had at revision %" PRId64
-			      " is not what this member followed: it was restored from a backup",
+	char *why = xasprintf("etcd went back: its data at revision %" PRId64
+			      " differs from what this member saw: it was restored from a backup",
 		revision);
 
 	cluster_identity_contradicted(s->config.cluster, why);
@@ -362,8 +362,8 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 	if (failure)
 		log_debug("store", "%s", failure);
 	else if (!sync.known_revision)
-		log_info("store", "the cache on disk may belong to another etcd cluster: all keys "
-				  "are read again");
+		log_info("store",
+			"the cache on disk may belong to another etcd cluster: reloading all keys");
 	if (sync.known_revision) {
 		const struct store_kv *own =
 			replica_get(s->replica, s->own_key + strlen(s->config.dispatch.prefix));

@@ -70,7 +70,7 @@ static int rekey_begin_verdict(const struct etcd_reply *reply, struct err *err, 
 	const struct etcd_kv *kv;
 
 	if (reply->n_ops != 1)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	kv = reply->ops[0].n_kvs ? reply->ops[0].kvs : NULL;
 	if (kv && rekey_change_decode(&there, kv->value, kv->value_len, bundle, NULL) == 0 &&
 		text_eq(there.key, b->id))

@@ -106,7 +106,7 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 	int rc = 0;
 
 	if (!signing_find(env->rt->identity->bundle, change->key, &which))
-		return err_set(err, -ENOENT, "the new key is not here");
+		return err_set(err, -ENOENT, "this member does not have the new key");
 	list_foreach (m, keyring_members(kr), link) {
 		CLEANUP(freep) char *path = NULL;
 
@@ -121,7 +121,7 @@ static int rekey_step_wrap(const struct rekey_env *env, const struct rekey_chang
 			bundle_key_at(env->rt->identity->bundle, which), err);
 		n++;
 	}
-	return rc < 0 || n ? rc : err_set(err, -ENOENT, "nobody lacks the key");
+	return rc < 0 || n ? rc : err_set(err, -ENOENT, "all members already have the key");
 }
 
 /* ---- the other steps ---- */
@@ -204,7 +204,7 @@ static int rekey_step_sign(const struct rekey_env *env, const struct rekey_chang
 		rekey_steps_put(env, txn, path, value);
 		n++;
 	}
-	return rc < 0 || n ? rc : err_set(err, -ENOENT, "every record is under the new key");
+	return rc < 0 || n ? rc : err_set(err, -ENOENT, "all records already use the new key");
 }
 
 /* True for a record of a server that is no member any more or has another key pair now, and for a
@@ -270,7 +270,8 @@ static int rekey_repair_txn(const struct rekey_env *env, struct etcd_txn **ret, 
 
 	(void)keyring_change(env->keyring, &rev);
 	if (!change || !txn_fence(txn, env->member, FENCE_LEADER).acting)
-		return err_set(err, -EACCES, "this member may not write that at present");
+		return err_set(
+			err, -EACCES, "this member is not currently allowed to make this change");
 	rekey_if_mod(env, txn, KEY_REKEY_STATE, rev);
 	rc = rekey_put_change(env, change, txn, err);
 	if (rc == 0)
@@ -290,7 +291,8 @@ int rekey_step_txn(
 	if (step == REKEY_REPAIR)
 		return rekey_repair_txn(env, ret, err);
 	if (!may || !change)
-		return err_set(err, -EACCES, "this member may not write that at present");
+		return err_set(
+			err, -EACCES, "this member is not currently allowed to make this change");
 	switch (step) {
 	case REKEY_TELL:
 		rc = rekey_step_tell(env, change, txn, err);
@@ -309,7 +311,7 @@ int rekey_step_txn(
 		break;
 	case REKEY_SWEEP:
 		if (!rekey_leftovers(env, txn, etcd_items_max(member_etcd(env->member), BATCH)))
-			return err_set(err, -ENOENT, "nothing is left over");
+			return err_set(err, -ENOENT, "nothing to clean up");
 		rc = 0;
 		break;
 	default:
@@ -381,14 +383,15 @@ static int check_begin(const struct rekey_env *env, struct err *err)
 			"rekey --status");
 	if (change && change->stage != REKEY_DONE && !is_new_key_lost(env, change))
 		return err_set(err, -EBUSY,
-			"a change of the collective key is under way, begun by %s: see collective "
-			"rekey --status",
+			"a change of the collective key is under way, started by %s: see "
+			"collective rekey --status",
 			change->by);
 	list_foreach (m, keyring_members(env->keyring), link) {
 		if (!keyring_public(m))
 			return err_set(err, -ENOKEY,
 				"the public key of %s is not known: its agent has not run since it "
-				"was upgraded; start it, or remove it with: collective delete %s",
+				"was upgraded; start the agent or, if the server is gone for good, "
+				"run: collective delete %s",
 				m->record.name, m->record.name);
 	}
 	return 0;
@@ -403,7 +406,7 @@ int rekey_begin_txn(const struct rekey_env *env, const unsigned char key[KDF_KEY
 	int rc = check_begin(env, err);
 
 	if (rc == 0 && !rekey_member_fence(env, txn))
-		rc = err_set(err, -EACCES, "this member may not write at present");
+		rc = err_set(err, -EACCES, "this member is not currently allowed to write");
 	if (rc == 0)
 		rc = seal_key_id(key, change.key, err);
 	if (rc == 0)

@@ -347,10 +347,10 @@ static void rekeyer_on_counted(int rc, size_t found, int64_t revision UNUSED, vo
 	r->counting = NULL;
 	if (needed)
 		report_change(r->needed, true,
-			"a former collective key is kept: a secret or a record still needs it");
+			"keeping an old collective key: a secret or a record still needs it");
 	if (done && !needed) {
 		keyring_drop(r->env->keyring);
-		log_info("rekey", "the former collective key is discarded");
+		log_info("rekey", "discarded the old collective key");
 	}
 	rekeyer_on_step_ended(r, REKEY_DROP, done && !needed);
 }
@@ -468,9 +468,8 @@ static void rekeyer_tell_etcd(const struct rekeyer *r, json *answer, const char 
 	if (r->env->rt->identity->bundle->own_etcd)
 		replica_each_below(member_replica(r->env->member), KEY_ETCD_HOSTS,
 			rekey_etcd_on_behind, &behind);
-	note = xasprintf(
-		"etcd on %s accepts certificates of the former key until it has been restarted, "
-		"which the leader does.",
+	note = xasprintf("etcd on %s accepts certificates issued under the old key until the "
+			 "leader restarts it.",
 		behind.names);
 	if (*behind.names)
 		json_set_str(answer, "note", note);
@@ -518,7 +517,8 @@ void rekeyer_to_json(const struct rekeyer *r, json *answer)
 	if (off && json_count(waiting) && r->env->rt->identity->bundle->own_etcd)
 		json_set_str(answer, "note",
 			"etcd switches to the new key one server at a time, and waits while a "
-			"voter or learner is down: start it, or delete that member.");
+			"voter or learner is down: start that server, or delete the member if it "
+			"is gone for good.");
 }
 
 char *rekeyer_text(const struct rekeyer *r)

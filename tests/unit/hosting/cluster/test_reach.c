@@ -157,9 +157,8 @@ static const struct {
 	{-ETIMEDOUT, -EHOSTUNREACH, ""},
 	{0, -ECONNREFUSED, ""},
 	{-EREMOTEIO, 0,
-		"mgt1 does not reach port 13003/tcp of mgt2 (no route to host): a firewall "
-		"rejects"},
-	{0, -ETIMEDOUT, "mgt2 does not reach port 13003/tcp of mgt1 (no answer): a firewall drops"},
+		"mgt1 cannot reach port 13003/tcp of mgt2 (no route to host): a firewall rejects"},
+	{0, -ETIMEDOUT, "mgt2 cannot reach port 13003/tcp of mgt1 (no answer): a firewall drops"},
 };
 
 START_TEST(only_a_closed_port_is_a_reason)

@@ -476,7 +476,7 @@ START_TEST(keys_of_others_are_left_alone)
 	kv_put(&w.from, MIGRATION,
 		"{\"id\":\"0123456789abcdef\",\"by\":\"mgt2\",\"own\":true,\"fence\":false}");
 	ck_assert_int_eq(migrate(), -EBUSY);
-	ck_assert_ptr_nonnull(strstr(w.why.text, "mgt2 is moving"));
+	ck_assert_ptr_nonnull(strstr(w.why.text, "mgt2 is already moving"));
 	ck_assert(has(&w.from, MIGRATION));
 	kv_delete(&w.from, MIGRATION);
 	define(&w.to, TO, 0, 1);

@@ -186,7 +186,8 @@ START_TEST(a_server_of_another_collective_or_a_former_etcd_deletes_nobody)
 {
 	mgt2_refuses_mgt1(_i ? "c" : "other", _i ? 3 : 4);
 	run_for(MINUTE);
-	ck_assert_ptr_nonnull(strstr(status_of(MGT2).error, "its key is not that of a member"));
+	ck_assert_ptr_nonnull(
+		strstr(status_of(MGT2).error, "its key does not belong to any member"));
 	ck_assert_str_eq(nodes[MGT1].deleted, "");
 }
 END_TEST
@@ -364,7 +365,7 @@ START_TEST(other_ports_are_not_tested)
 	reachable = test_free_port();
 	peers_ask_reach(
 		nodes[MGT1].peers, "mgt2", "127.0.0.1", members[MGT3].record.port, on_reach, NULL);
-	ends_with(-EREMOTEIO, "at '127.0.0.1', and tries no others");
+	ends_with(-EREMOTEIO, "at '127.0.0.1', and probes only members");
 }
 END_TEST
 
@@ -398,7 +399,7 @@ START_TEST(bad_requests_are_refused)
 	peers_begin(MGT2);
 	reachable = test_free_port();
 	ask_raw("state", false);
-	ends_with(-EREMOTEIO, "test on mgt1 may only read");
+	ends_with(-EREMOTEIO, "test on mgt1 has read-only access");
 	ask_raw("bundle", true);
 	ends_with(-EREMOTEIO, "'epoch' is missing");
 	ask_raw("weather", true);

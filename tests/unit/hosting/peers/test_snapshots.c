@@ -118,7 +118,7 @@ START_TEST(names_and_sizes_are_checked_first)
 		ends_with(-EREMOTEIO, "name");
 	}
 	send_one("empty", 0);
-	ends_with(-EREMOTEIO, "a snapshot has 1 byte to 16 GiB, not 0 bytes");
+	ends_with(-EREMOTEIO, "invalid snapshot size: expected 1 byte to 16 GiB, got 0 bytes");
 	ck_assert_uint_eq(count_files(), 0);
 }
 END_TEST

@@ -38,7 +38,7 @@ static void begin_waiting(void)
 	world_run(20 * USEC_PER_SEC);
 	ck_assert(!w.done);
 	ck_assert_str_eq(w.waits.text,
-		"the data are restored, but etcd can't be started: address already in use");
+		"the data was restored, but etcd can't be started: address already in use");
 }
 
 START_TEST(the_database_or_a_snapshot_is_restored)
@@ -115,9 +115,8 @@ START_TEST(a_link_or_a_damaged_file_is_refused_with_the_reason)
 	static const char *const cases[][2] = {{"snapshots/link", "through a symbolic link"},
 		{"elsewhere/daily", "through a symbolic link"},
 		{"snapshots/twin", "is a hard link"}, {"snapshots", "is not a regular file"},
-		{"snapshots/none", "No such file"},
-		{"snapshots/short", "is damaged (its end is missing)"},
-		{"etcd.json", "is not a snapshot or database of etcd"}};
+		{"snapshots/none", "No such file"}, {"snapshots/short", "is damaged (truncated)"},
+		{"etcd.json", "is not an etcd snapshot or database"}};
 	CLEANUP(freep) char *target = xstrdup(world_path(SNAPSHOT));
 
 	world_write(SNAPSHOT, 20, NULL);

@@ -26,7 +26,7 @@ static struct {
 	const char *refusal;
 } cases[] = {
 	{{VOTER("a", DATA), LOST("b"), LOST("c")}, 0, NULL},
-	{{VOTER("a", DATA), VOTER("b", DATA), LOST("c")}, 0, "2 of the 3 voters"},
+	{{VOTER("a", DATA), VOTER("b", DATA), LOST("c")}, 0, "2 of the 3 etcd voters"},
 	{{VOTER("a", DATA), VOTER("b", DATA, .revision = 2), LOST("c")}, 1, NULL},
 	{{VOTER("a", .revision = 9), VOTER("b", DATA), LOST("c")}, 0, NULL},
 	{{VOTER("a", DATA), VOTER("b", .epoch = 1), LOST("c")}, 0, "b already belongs to a newer"},
@@ -96,12 +96,12 @@ START_TEST(exactly_the_lost_members_must_be_named)
 
 	json_add_str(named, "c");
 	ck_assert_int_eq(survey_check_lost(&s, named, &err), -EINVAL);
-	ck_assert_ptr_nonnull(strstr(err.text, "are: b, c;"));
+	ck_assert_ptr_nonnull(strstr(err.text, "on: b, c;"));
 	json_add_str(named, "b");
 	ck_assert_int_eq(survey_check_lost(&s, named, &err), 0);
 	s.n = 1;
 	ck_assert_int_eq(survey_check_lost(&s, named, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "etcd answers on all servers: none is lost");
+	ck_assert_str_eq(err.text, "etcd is responding on all servers: none is lost");
 	json_free(named);
 }
 END_TEST

@@ -112,7 +112,7 @@ START_TEST(a_nonzero_status_is_reported)
 	run_script("exit 7", NULL);
 	ck_assert_int_eq(last.rc, -ECHILD);
 	ck_assert_int_eq(last.status, 7);
-	ck_assert_str_eq(last.why, "/bin/sh ended with status 7");
+	ck_assert_str_eq(last.why, "/bin/sh exited with status 7");
 }
 END_TEST
 
@@ -129,8 +129,8 @@ END_TEST
 static const struct {
 	const char *script, *why;
 } broken[] = {
-	{"#!/no/such/interpreter -x\n", "the interpreter that its first line names does not exist: "
-					"/no/such/interpreter -x"},
+	{"#!/no/such/interpreter -x\n",
+		"the interpreter in its #! line does not exist: /no/such/interpreter -x"},
 	{"#!/bin/sh\r\necho hello\r\n", "its first line has a Windows line ending: sed -i"},
 	{"echo hello\n", "it is not a program; a script must begin with #! and its interpreter"},
 };
@@ -183,7 +183,7 @@ START_TEST(the_whole_group_ends_at_the_deadline)
 	start(scripts[_i], NULL, 100, 50 * USEC_PER_MSEC);
 	run();
 	ck_assert_int_eq(last.rc, -ETIMEDOUT);
-	ck_assert_ptr_nonnull(strstr(last.why, "within 50ms"));
+	ck_assert_ptr_nonnull(strstr(last.why, "after 50ms"));
 	ck_assert_int_lt(loop_now(loop) - begin, 5 * USEC_PER_SEC);
 }
 END_TEST
@@ -236,7 +236,7 @@ START_TEST(a_helper_reports_by_the_name_of_its_program)
 {
 	on_behalf = "/etc/hook";
 	run_script("exit 7", NULL);
-	ck_assert_str_eq(last.why, "/etc/hook ended with status 7");
+	ck_assert_str_eq(last.why, "/etc/hook exited with status 7");
 	last.calls = 0;
 	run_script("printf '\\15\\0\\0\\0' >&3; exit 1", NULL);
 	ck_assert_int_eq(last.rc, -ENOEXEC);

@@ -32,7 +32,7 @@ START_TEST(a_consumer_may_end_its_stream)
 	replies[0].give_up = -EBADMSG;
 	send_with(0, &options);
 	run_until(1);
-	check_failed(0, -EBADMSG, true, "given up");
+	check_failed(0, -EBADMSG, true, "aborted");
 	ck_assert_int_eq(replies[0].status, 200);
 }
 END_TEST
@@ -120,8 +120,8 @@ static const struct {
 	int rc;
 	const char *why;
 } bad_answers[] = {
-	{"/hangup", -ECONNRESET, "without an answer"},
-	{"/cut", -ECONNRESET, "within its answer"},
+	{"/hangup", -ECONNRESET, "without responding"},
+	{"/cut", -ECONNRESET, "in the middle of the response"},
 	{"/garbage", -EIO, "HTTP/1.1"},
 };
 

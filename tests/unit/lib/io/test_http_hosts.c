@@ -95,7 +95,7 @@ START_TEST(all_addresses_of_a_name_are_tried)
 	check_ok(0, "01");
 	/* the error of the first address must not be reported for the second */
 	get(1, "etcd1", "/hangup", false);
-	check_failed(1, -ECONNRESET, true, "without an answer");
+	check_failed(1, -ECONNRESET, true, "without responding");
 }
 END_TEST
 
@@ -111,7 +111,7 @@ START_TEST(a_silent_name_server_delays_no_other_request)
 	run_until(1);
 	check_ok(1, "01");
 	run_until(1);
-	check_failed(0, -ETIMEDOUT, false, "no address for");
+	check_failed(0, -ETIMEDOUT, false, "name resolution for");
 	send_with(2, &options);
 	http_cancel(replies[2].request);
 	send_with(3, &options);
@@ -132,7 +132,7 @@ START_TEST(a_lost_question_is_asked_again)
 	options.timeout = 100 * USEC_PER_MSEC;
 	send_with(0, &options);
 	run_until(1);
-	check_failed(0, -ETIMEDOUT, false, "no address for");
+	check_failed(0, -ETIMEDOUT, false, "name resolution for");
 	ck_assert_int_eq(names_waiting(), 1);
 	names_set("etcd1", "127.0.0.1", 0);
 	/* A request that follows soon waits for the first question. */
@@ -235,8 +235,8 @@ START_TEST(a_connection_to_a_host_without_an_address_fails)
 	ck_assert_int_eq(loop_run(loop, NULL), 0);
 	ck_assert_int_eq(replies[0].rc, -ENOENT);
 	ck_assert_ptr_nonnull(strstr(replies[0].why, "etcd1"));
-	ck_assert_ptr_nonnull(
-		strstr(replies[0].why, _i == 0 ? "unknown host name" : "no address for the name"));
+	ck_assert_ptr_nonnull(strstr(
+		replies[0].why, _i == 0 ? "unknown host name" : "name resolution timed out"));
 	net_connect_free(connect);
 }
 END_TEST

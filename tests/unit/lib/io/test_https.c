@@ -384,7 +384,7 @@ START_TEST(a_server_that_wants_a_client_certificate_says_so)
 	server_start();
 	request_to("127.0.0.1", "root.pem", NULL, NULL);
 	check_failed("client certificate");
-	check_failed("want");
+	check_failed("require");
 }
 END_TEST
 
@@ -397,7 +397,7 @@ START_TEST(a_client_certificate_that_the_server_does_not_know_is_named_as_the_ca
 	request_to("127.0.0.1", "root.pem", of_twin ? "stranger1.pem" : "stranger0.pem",
 		of_twin ? "stranger1.key" : "stranger0.key");
 	check_failed(of_twin ? "the server cannot verify our client certificate"
-			     : "the server does not know the CA of our client certificate");
+			     : "the server does not trust the CA of our client certificate");
 }
 END_TEST
 
@@ -425,7 +425,7 @@ START_TEST(a_file_of_ours_that_is_no_good_is_named)
 	static const struct {
 		const char *ca, *certificate, *key, *part;
 	} cases[] = {
-		{"junk.pem", NULL, NULL, "holds no certificate"},
+		{"junk.pem", NULL, NULL, "contains no PEM certificate"},
 		{"root.pem", "junk.pem", "client.key", "junk.pem"},
 		{"root.pem", "client.pem", "stranger0.key", "stranger0.key"},
 	};

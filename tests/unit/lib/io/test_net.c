@@ -372,7 +372,7 @@ static unsigned told;
 static void on_log(
 	enum log_level level UNUSED, const char *module UNUSED, const char *text, void *arg UNUSED)
 {
-	told += strstr(text, "have to wait: ") != NULL;
+	told += strstr(text, " for now: ") != NULL;
 }
 
 START_TEST(when_descriptors_run_out_accepting_pauses_and_goes_on)

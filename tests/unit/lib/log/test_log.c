@@ -52,7 +52,7 @@ START_TEST(a_flapping_condition_is_logged_a_few_times_and_then_its_last_state)
 	said[0] = '\0';
 	loop_timer_after(end, 200 * USEC_PER_MSEC);
 	ck_assert_int_eq(loop_run(loop, &err), 0);
-	ck_assert_str_eq(said, "info etcd: good (5 changes before that were left out)\n");
+	ck_assert_str_eq(said, "info etcd: good (5 earlier changes suppressed)\n");
 	report_change(report, true, "bad");
 	ck_assert_ptr_nonnull(strstr(said, "warning etcd: bad\n"));
 	loop_timer_free(end);

@@ -150,7 +150,7 @@ START_TEST(strange_keys_are_refused)
 	struct err err = {""};
 
 	ck_assert_int_eq(keyset_unlock("5f0c", strange[_i], "x", &set, &err), -EINVAL);
-	ck_assert_ptr_nonnull(strstr(err.text, "not in the form that this program writes"));
+	ck_assert_ptr_nonnull(strstr(err.text, "in an unrecognized format"));
 	ck_assert_ptr_null(set);
 }
 END_TEST

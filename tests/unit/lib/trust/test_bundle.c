@@ -136,14 +136,14 @@ END_TEST
 START_TEST(other_formats_are_told_apart)
 {
 	expect_refused("collective-bundle 4\nanything\n", -EPROTONOSUPPORT,
-		"format 4 is newer than what this version knows (3): upgrade collective on this "
+		"format 4 is newer than this version supports (3): upgrade collective on this "
 		"host");
 	expect_refused("collective-bundle 999999999\n", -EPROTONOSUPPORT,
-		"format 999999999 is newer than what this version knows (3): upgrade collective "
-		"on this host");
+		"format 999999999 is newer than this version supports (3): upgrade collective on "
+		"this host");
 	expect_refused("", -EINVAL, "line 1: the 'check' line is missing (was all of it copied?)");
 	expect_refused(
-		"collective-bundle 1", -EINVAL, "line 1: no line end (was all of it copied?)");
+		"collective-bundle 1", -EINVAL, "line 1: missing newline (was all of it copied?)");
 	for (size_t i = 0; i < 9; i++) {
 		static const char *const bad[] = {"collective-bundle 0\n", "collective-bundle 01\n",
 			"collective-bundle \n", "collective-bundle\n", "collective-bundle 1\r\n",
@@ -164,31 +164,32 @@ START_TEST(bad_lines_are_refused_with_their_number)
 		const char *line;
 		const char *why;
 	} bad[] = {
-		{"id other\n", "line 8: a second 'id'"},
-		{"key AAAA\n", "line 8: a second 'key'"},
-		{"prefix /x/\n", "line 8: a second 'prefix'"},
-		{"colour blue\n", "line 8: not a field of a bundle of format 1"},
-		{"\n", "line 8: not a field of a bundle of format 1"},
-		{" endpoint http://x\n", "line 8: not a field of a bundle of format 1"},
-		{"endpoint\n", "line 8: not a field of a bundle of format 1"},
-		{"endpoint=http://x\n", "line 8: not a field of a bundle of format 1"},
+		{"id other\n", "line 8: duplicate 'id'"},
+		{"key AAAA\n", "line 8: duplicate 'key'"},
+		{"prefix /x/\n", "line 8: duplicate 'prefix'"},
+		{"colour blue\n", "line 8: unknown field for bundle format 1"},
+		{"\n", "line 8: unknown field for bundle format 1"},
+		{" endpoint http://x\n", "line 8: unknown field for bundle format 1"},
+		{"endpoint\n", "line 8: unknown field for bundle format 1"},
+		{"endpoint=http://x\n", "line 8: unknown field for bundle format 1"},
 		{"endpoint \n", "'endpoint' is empty"},
-		{"endpoint  http://x\n", "'endpoint' holds a blank or an unprintable character"},
-		{"endpoint http://x \n", "'endpoint' holds a blank or an unprintable character"},
-		{"endpoint http://x\r\n", "'endpoint' holds a blank or an unprintable character"},
+		{"endpoint  http://x\n", "'endpoint' contains a space or an unprintable character"},
+		{"endpoint http://x \n", "'endpoint' contains a space or an unprintable character"},
+		{"endpoint http://x\r\n",
+			"'endpoint' contains a space or an unprintable character"},
 		{"endpoint http://\xc3\xa4\n",
-			"'endpoint' holds a blank or an unprintable character"},
+			"'endpoint' contains a space or an unprintable character"},
 		{"endpoint ftp://x\n", "'endpoint' is not a URL (expected http://host:port or "
 				       "https://host:port)"},
 		{"endpoint https://etcd1:2379\n", "an 'endpoint' appears twice"},
 		{"allow-loopback no\n", "line 8: 'allow-loopback' is not 'yes'"},
 		{"allow-loopback \n", "line 8: 'allow-loopback' is not 'yes'"},
-		{"allow-loopback yes\nallow-loopback yes\n", "line 9: a second 'allow-loopback'"},
+		{"allow-loopback yes\nallow-loopback yes\n", "line 9: duplicate 'allow-loopback'"},
 		{"etcd-ca a\n", "line 8: 'etcd-ca' is not base64"},
 		{"etcd-ca YWJj \n", "line 8: 'etcd-ca' is not base64"},
 		{"etcd-ca YWJ=\n", "line 8: 'etcd-ca' is not base64"},
 		{"etcd-ca \n", "'etcd-ca' is empty"},
-		{"etcd-ca AGJj\n", "line 8: 'etcd-ca' holds a zero byte"},
+		{"etcd-ca AGJj\n", "line 8: 'etcd-ca' contains a NUL byte"},
 		{"etcd-user YWJj\n", "'etcd-user' and 'etcd-password' must be given together"},
 		{"etcd-password YWJj\n", "'etcd-user' and 'etcd-password' must be given together"},
 		{"etcd-key YWJj\n", "'etcd-certificate' and 'etcd-key' must be given together"},
@@ -227,31 +228,31 @@ static void expect_without(const char *name, const char *other, int rc, const ch
 
 START_TEST(what_is_missing_is_named)
 {
-	expect_without("id ", NULL, -EINVAL, "there is no 'id'");
-	expect_without("key ", NULL, -EINVAL, "there is no 'key'");
-	expect_without("ca-key ", NULL, -EINVAL, "there is no 'ca-key'");
-	expect_without("ca-certificate ", NULL, -EINVAL, "there is no 'ca-certificate'");
-	expect_without("endpoint ", NULL, -EINVAL, "there is no 'endpoint'");
-	expect_without("prefix ", NULL, -EINVAL, "there is no 'prefix'");
+	expect_without("id ", NULL, -EINVAL, "'id' is missing");
+	expect_without("key ", NULL, -EINVAL, "'key' is missing");
+	expect_without("ca-key ", NULL, -EINVAL, "'ca-key' is missing");
+	expect_without("ca-certificate ", NULL, -EINVAL, "'ca-certificate' is missing");
+	expect_without("endpoint ", NULL, -EINVAL, "'endpoint' is missing");
+	expect_without("prefix ", NULL, -EINVAL, "'prefix' is missing");
 }
 END_TEST
 
 START_TEST(bad_values_are_named_and_not_quoted)
 {
-	expect_without("id ", "id a_b\n", -EINVAL, "'id' is not made of letters, digits and '-'");
+	expect_without("id ", "id a_b\n", -EINVAL, "'id' may contain only letters, digits and '-'");
 	expect_without("id ", "id 0123456789012345678901234567890123456789012345678\n", -EINVAL,
 		"line 2: 'id' is longer than 48 bytes");
-	expect_without("key ", "key YWJj\n", -EINVAL, "line 3: 'key' does not have 32 bytes");
+	expect_without("key ", "key YWJj\n", -EINVAL, "line 3: 'key' is not 32 bytes long");
 	expect_without("key ", "key AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=\n", -EINVAL,
-		"there is no 'key'");
+		"'key' is missing");
 	expect_without("key ", "key AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n",
 		-EINVAL, "line 3: 'key' is longer than 32 bytes");
-	expect_without("prefix ", "prefix confluent/\n", -EINVAL,
-		"'prefix' does not begin and end with '/'");
-	expect_without("prefix ", "prefix /confluent\n", -EINVAL,
-		"'prefix' does not begin and end with '/'");
+	expect_without(
+		"prefix ", "prefix confluent/\n", -EINVAL, "'prefix' must begin and end with '/'");
+	expect_without(
+		"prefix ", "prefix /confluent\n", -EINVAL, "'prefix' must begin and end with '/'");
 	expect_without("ca-key ", "ca-key YWJj\n", -EINVAL,
-		"the collective's CA: not a private key in PEM: unsupported");
+		"the collective's CA: not a private key in PEM format: unsupported");
 }
 END_TEST
 
@@ -268,7 +269,7 @@ START_TEST(halves_of_two_authorities_are_refused)
 	b->ca_key = keep;
 	text = encode(a);
 	ck_assert_int_eq(bundle_parse(&c, text, strlen(text), &err), -EKEYREJECTED);
-	ck_assert_str_eq(err.text, "the CA's certificate is for another key");
+	ck_assert_str_eq(err.text, "the CA's certificate does not match its key");
 	secret_free(text);
 	bundle_free(a);
 	bundle_free(b);
@@ -282,10 +283,10 @@ START_TEST(the_check_line_is_last_and_fits)
 	char *more = xasprintf("%sprefix /x/\n", text);
 	char *cut;
 
-	expect_refused(more, -EINVAL, "line 9: something follows the 'check' line");
+	expect_refused(more, -EINVAL, "line 9: unexpected text after the 'check' line");
 	free(more);
 	more = xasprintf("%s\n", text);
-	expect_refused(more, -EINVAL, "line 9: something follows the 'check' line");
+	expect_refused(more, -EINVAL, "line 9: unexpected text after the 'check' line");
 	expect_refused(
 		body, -EINVAL, "line 8: the 'check' line is missing (was all of it copied?)");
 	cut = xasprintf("%scheck 00\n", body);
@@ -309,7 +310,7 @@ START_TEST(a_zero_byte_and_a_flood_are_refused)
 	ck_assert_str_eq(err.text, "the bundle is larger than 163840 bytes");
 	ck_assert_int_eq(bundle_parse(&b, flood, BUNDLE_TEXT_MAX, &err), -EINVAL);
 	ck_assert_int_eq(bundle_parse(&b, "collective-bundle 1\n\0", 21, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "not a bundle: there is a zero byte in it");
+	ck_assert_str_eq(err.text, "not a bundle: it contains a NUL byte");
 	free(flood);
 }
 END_TEST
@@ -326,7 +327,7 @@ START_TEST(too_many_endpoints_are_refused)
 		body = longer;
 	}
 	text = seal(body);
-	expect_refused(text, -EINVAL, "line 39: more than 32 of 'endpoint'");
+	expect_refused(text, -EINVAL, "line 39: more than 32 'endpoint' entries");
 	free(text);
 	free(body);
 }
@@ -356,7 +357,7 @@ START_TEST(what_could_not_be_read_back_is_not_written)
 {
 	struct bundle *b = bundle_new();
 
-	expect_unwritable(b, "the bundle can't be written: there is no 'id'");
+	expect_unwritable(b, "the bundle can't be written: 'id' is missing");
 	b = full();
 	free(b->etcd_user);
 	b->etcd_user = run_of('u', BUNDLE_WORD_MAX + 1);
@@ -368,7 +369,7 @@ START_TEST(what_could_not_be_read_back_is_not_written)
 	b = full();
 	free(b->prefix);
 	b->prefix = xstrdup("/a\nb/");
-	expect_unwritable(b, "the bundle can't be written: 'prefix' holds a blank or an "
+	expect_unwritable(b, "the bundle can't be written: 'prefix' contains a space or an "
 			     "unprintable character");
 	b = full();
 	for (int i = 2; i <= BUNDLE_ENDPOINTS_MAX; i++) {
@@ -377,7 +378,7 @@ START_TEST(what_could_not_be_read_back_is_not_written)
 		bundle_add_endpoint(b, url);
 		free(url);
 	}
-	expect_unwritable(b, "the bundle can't be written: there are more than 32 of 'endpoint'");
+	expect_unwritable(b, "the bundle can't be written: more than 32 'endpoint' entries");
 }
 END_TEST
 

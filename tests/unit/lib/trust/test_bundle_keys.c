@@ -82,7 +82,7 @@ START_TEST(keys_past_the_bound_are_refused)
 	}
 	key[0]++;
 	ck_assert_int_eq(bundle_hold_key(b, key, &err), -ENOSPC);
-	ck_assert_str_eq(err.text, "5 collective keys are held already");
+	ck_assert_str_eq(err.text, "the limit of 5 collective keys has been reached");
 	ck_assert_int_eq(bundle_set_current_key(b, key, NULL), -ENOSPC);
 	bundle_free(b);
 }
@@ -96,10 +96,11 @@ START_TEST(bad_held_keys_are_refused)
 		const char *lines;
 		const char *why;
 	} bad[] = {
-		{HELD(B) HELD(B), "a 'held-key' appears twice"},
-		{HELD(A), "a 'held-key' is empty"},
-		{"held-key YWJj\n", "line 8: 'held-key' does not have 32 bytes"},
-		{HELD(B) HELD(C) HELD(D) HELD(E) HELD(F), "line 12: more than 4 of 'held-key'"},
+		{HELD(B) HELD(B), "a 'held-key' entry appears twice"},
+		{HELD(A), "a 'held-key' entry is empty"},
+		{"held-key YWJj\n", "line 8: 'held-key' is not 32 bytes long"},
+		{HELD(B) HELD(C) HELD(D) HELD(E) HELD(F),
+			"line 12: more than 4 'held-key' entries"},
 	};
 	char *body = body_of_small();
 	char *longer;
@@ -115,7 +116,7 @@ START_TEST(bad_held_keys_are_refused)
 	}
 	longer = xasprintf("%s%s", body, HELD(B));
 	text = seal(longer);
-	expect_refused(text, -EINVAL, "line 8: not a field of a bundle of format 1");
+	expect_refused(text, -EINVAL, "line 8: unknown field for bundle format 1");
 	free(longer);
 	free(text);
 	secret_free(body);

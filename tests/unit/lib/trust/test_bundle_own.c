@@ -73,7 +73,7 @@ START_TEST(bad_values_are_refused)
 		{"epoch 0\n", "line 8: 'epoch' is not a number from 1 to 2147483647"},
 		{"epoch 01\n", "line 8: 'epoch' is not a number from 1 to 2147483647"},
 		{"epoch 2147483648\n", "line 8: 'epoch' is not a number from 1 to 2147483647"},
-		{"epoch 1\nepoch 2\n", "line 9: a second 'epoch'"},
+		{"epoch 1\nepoch 2\n", "line 9: duplicate 'epoch'"},
 		{"revision -1\n",
 			"line 8: 'revision' is not a number from 1 to 9223372036854775807"},
 		{"revision 9223372036854775808\n",

@@ -141,7 +141,7 @@ START_TEST(bad_names_and_addresses_are_refused)
 	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
 		ck_assert_msg(ca_renew(ca, key, "mgt2", &bad[i], 1, NOW, &pem, &err) == -EINVAL,
 			"%s", bad[i]);
-	ck_assert_str_eq(err.text, "cannot make a certificate for 'mgt2': '10.0.0.2:13001' is "
+	ck_assert_str_eq(err.text, "cannot create a certificate for 'mgt2': '10.0.0.2:13001' is "
 				   "neither an IP address nor a DNS name");
 	memset(longest, 'a', 254);
 	longest[254] = '\0';
@@ -229,7 +229,7 @@ START_TEST(what_is_no_ca_is_not_opened)
 
 	ck_assert_int_eq(ca_key_pem(other, &key_pem, NULL), 0);
 	ck_assert_int_eq(ca_open(&opened, key_pem, ca_cert_pem(ca), &err), -EKEYREJECTED);
-	ck_assert_str_eq(err.text, "the CA's certificate is for another key");
+	ck_assert_str_eq(err.text, "the CA's certificate does not match its key");
 	ck_assert_int_eq(ca_open(&opened, "x", ca_cert_pem(ca), &err), -EINVAL);
 	ck_assert(text_starts(err.text, "the collective's CA: not a private key in PEM"));
 	ck_assert_int_eq(ca_open(&opened, key_pem, "x", &err), -EINVAL);
@@ -239,7 +239,7 @@ START_TEST(what_is_no_ca_is_not_opened)
 	ck_assert_int_eq(ca_renew(ca, key, "mgt1", NULL, 0, NOW, &pem, NULL), 0);
 	ck_assert_int_eq(privkey_pem(key, &key_pem, NULL), 0);
 	ck_assert_int_eq(ca_open(&opened, key_pem, pem, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "the certificate is not one of a CA");
+	ck_assert_str_eq(err.text, "not a CA certificate");
 	secret_free(key_pem);
 	free(pem);
 	ck_assert_int_eq(ca_make(&opened, "c 1", NOW, &err), -EINVAL);
@@ -307,7 +307,7 @@ START_TEST(times_that_no_calendar_has_are_refused)
 	char *pem = NULL;
 
 	ck_assert_int_eq(cert_self_sign(key, "mgt1", USEC_NEVER, &pem, &err), -EINVAL);
-	ck_assert(text_starts(err.text, "cannot make a certificate for 'mgt1': "));
+	ck_assert(text_starts(err.text, "cannot create a certificate for 'mgt1': "));
 	ck_assert_int_eq(ca_make(&ca, "c1", USEC_NEVER, NULL), -EINVAL);
 	ck_assert_ptr_null(pem);
 	ck_assert_ptr_null(ca);

@@ -154,7 +154,7 @@ START_TEST(a_self_signed_certificate_says_who_it_is_for)
 	ck_assert_int_eq(cert->not_after, NOW + 3650 * DAY);
 	ck_assert_int_eq(cert_check_key(pem, key, NULL), 0);
 	ck_assert_int_eq(cert_check_key(pem, other, &err), -EKEYREJECTED);
-	ck_assert_str_eq(err.text, "the certificate is for another private key");
+	ck_assert_str_eq(err.text, "the certificate does not match the private key");
 	ck_assert_int_eq(cert_self_sign(key, "mgt 1", NOW, &pem, NULL), -EINVAL);
 	free(pem);
 	cert_free(cert);
@@ -178,7 +178,7 @@ START_TEST(only_its_own_ca_vouches_for_a_certificate)
 	ck_assert_int_eq(cert_check_issuer(pem, ca_cert_pem(ca), NULL), 0);
 	/* the other CA has the same subject and another key */
 	ck_assert_int_eq(cert_check_issuer(pem, ca_cert_pem(other), &err), -EKEYREJECTED);
-	ck_assert(text_starts(err.text, "the certificate is not issued by this CA: "));
+	ck_assert(text_starts(err.text, "the certificate was not issued by this CA: "));
 	ck_assert_int_eq(cert_check_issuer(self, ca_cert_pem(ca), NULL), -EKEYREJECTED);
 	ck_assert_int_eq(cert_check_issuer(pem, self, NULL), -EKEYREJECTED);
 	ck_assert_int_eq(cert_check_issuer(ca_cert_pem(ca), ca_cert_pem(ca), &err), -EKEYREJECTED);
@@ -233,7 +233,7 @@ START_TEST(strange_certificates_are_read_safely)
 	ck_assert_str_eq(err.text, "certificate: alternative name 1 is not a DNS name or address");
 	free(pem);
 	ck_assert_int_eq(cert_parse(&cert, "", &err), -EINVAL);
-	ck_assert(text_starts(err.text, "not a certificate in PEM"));
+	ck_assert(text_starts(err.text, "not a certificate in PEM format"));
 	ck_assert_ptr_null(cert);
 	ck_assert_uint_eq(ERR_peek_error(), 0);
 }

@@ -146,11 +146,11 @@ START_TEST(what_it_refuses_to_issue)
 	struct err err = {""};
 
 	ck_assert_int_eq(etcd_ca_issue(ca, "mgt1", names, 3, NOW, &pair, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "not the hash of a member's key");
+	ck_assert_str_eq(err.text, "invalid member key hash");
 	ck_assert_int_eq(etcd_ca_issue(ca, MEMBER, NULL, 0, NOW, &pair, &err), -EINVAL);
 	ck_assert_str_eq(err.text, "a certificate for etcd needs 1 to 64 names");
 	ck_assert_int_eq(etcd_ca_issue(ca, MEMBER, bad, 1, NOW, &pair, &err), -EINVAL);
-	ck_assert_str_eq(err.text, "cannot make a certificate for 'etcd': 'a b' is neither an IP "
+	ck_assert_str_eq(err.text, "cannot create a certificate for 'etcd': 'a b' is neither an IP "
 				   "address nor a DNS name");
 	ck_assert_ptr_null(pair);
 	etcd_ca_free(ca);

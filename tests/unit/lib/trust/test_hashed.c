@@ -89,10 +89,10 @@ START_TEST(what_can_not_be_hashed_is_refused)
 		struct err err = {""};
 
 		ck_assert_int_eq(hashed_make(names[i], "", &hash, &err), -EINVAL);
-		ck_assert_str_eq(err.text,
-			"an empty password is not hashed (clear the attribute to have none)");
+		ck_assert_str_eq(err.text, "cannot hash an empty password (to remove the password, "
+					   "clear the attribute)");
 		ck_assert_int_eq(hashed_make(names[i], longest, &hash, &err), -EMSGSIZE);
-		ck_assert_str_eq(err.text, "a password that is to be hashed has at most 511 bytes");
+		ck_assert_str_eq(err.text, "cannot hash a password longer than 511 bytes");
 		ck_assert_ptr_null(hash);
 		free(made(names[i], longest + 1));
 	}

@@ -159,7 +159,7 @@ START_TEST(keys_that_are_refused_with_the_reason)
 	ck_assert_int_eq(parse(pkey, &key, &err), -EINVAL);
 	ck_assert_str_eq(err.text, "the EC key is not on a named curve (use P-384)");
 	ck_assert_int_eq(privkey_parse(&key, "", &err), -EINVAL);
-	ck_assert(text_starts(err.text, "not a private key in PEM"));
+	ck_assert(text_starts(err.text, "not a private key in PEM format"));
 	pem = xmalloc(PRIVKEY_PEM_MAX + 2);
 	memset(pem, '-', PRIVKEY_PEM_MAX + 1);
 	pem[PRIVKEY_PEM_MAX + 1] = '\0';
@@ -180,7 +180,7 @@ START_TEST(a_public_key_or_a_certificate_is_no_private_key)
 
 	ck_assert_int_eq(cert_self_sign(key, "mgt1", NOW, &pem, NULL), 0);
 	ck_assert_int_eq(privkey_parse(&other, pem, &err), -EINVAL);
-	ck_assert(text_starts(err.text, "not a private key in PEM"));
+	ck_assert(text_starts(err.text, "not a private key in PEM format"));
 	free(pem);
 	privkey_free(key);
 }
@@ -227,14 +227,17 @@ START_TEST(bad_requests_are_refused)
 	EVP_PKEY *stolen = EVP_EC_gen("P-384");
 
 	expect_bad_request(wish(stolen, mine, "mgt2", false), -EKEYREJECTED,
-		"the certificate request is not signed with the key in it");
+		"the certificate request is not signed with its own key");
 	expect_bad_request(wish(weak, weak, "mgt2", false), -EINVAL,
 		"certificate request: the RSA key has 1024 bits");
-	expect_bad_request(xstrdup(""), -EINVAL, "not one certificate request in PEM");
-	expect_bad_request(xasprintf("\n%s", good), -EINVAL, "not one certificate request in PEM");
 	expect_bad_request(
-		xasprintf("%s%s", good, good), -EINVAL, "not one certificate request in PEM");
-	expect_bad_request(xasprintf("%sx", good), -EINVAL, "not one certificate request in PEM");
+		xstrdup(""), -EINVAL, "expected exactly one certificate request in PEM format");
+	expect_bad_request(xasprintf("\n%s", good), -EINVAL,
+		"expected exactly one certificate request in PEM format");
+	expect_bad_request(xasprintf("%s%s", good, good), -EINVAL,
+		"expected exactly one certificate request in PEM format");
+	expect_bad_request(xasprintf("%sx", good), -EINVAL,
+		"expected exactly one certificate request in PEM format");
 	expect_bad_request(xstrdup("-----BEGIN CERTIFICATE REQUEST-----\nAAAA\n"
 				   "-----END CERTIFICATE REQUEST-----\n"),
 		-EINVAL, "the certificate request can");

@@ -210,19 +210,19 @@ START_TEST(what_is_no_token_is_refused_with_the_reason)
 	expect_refused(xstrdup(""), "it is empty");
 	expect_refused(xstrdup("abc"), "its length is not a multiple of 4 (was all of it copied?)");
 	expect_refused(xstrdup("ab\ncabcd"),
-		"it is not base64 (was a blank or a line break copied with it?)");
+		"it is not base64 (was a space or a line break copied with it?)");
 	expect_refused(xstrdup("abc\nabc "),
-		"it is not base64 (was a blank or a line break copied with it?)");
+		"it is not base64 (was a space or a line break copied with it?)");
 	expect_refused(xstrdup("abc-abc_"),
-		"it is not base64 (was a blank or a line break copied with it?)");
-	expect_refused(xstrdup("YUBhYQ=="), "there is a '=' in it");
-	expect_refused(token_of("a", 1, 69), "there is no member name in it");
-	expect_refused(token_of("@", 1, 69), "what it names is not a member name");
-	expect_refused(token_of("a b@", 4, 69), "what it names is not a member name");
-	expect_refused(token_of("ab\0@", 4, 69), "what it names is not a member name");
+		"it is not base64 (was a space or a line break copied with it?)");
+	expect_refused(xstrdup("YUBhYQ=="), "it contains a misplaced '='");
+	expect_refused(token_of("a", 1, 69), "it contains no member name");
+	expect_refused(token_of("@", 1, 69), "it contains an invalid member name");
+	expect_refused(token_of("a b@", 4, 69), "it contains an invalid member name");
+	expect_refused(token_of("ab\0@", 4, 69), "it contains an invalid member name");
 	memset(long_name, 'n', sizeof(long_name));
 	long_name[64] = '@';
-	expect_refused(token_of(long_name, 65, 129), "what it names is not a member name");
+	expect_refused(token_of(long_name, 65, 129), "it contains an invalid member name");
 	expect_refused(token_of("a@", 2, 63), "it is too short (was all of it copied?)");
 	expect_refused(token_of("ab@", 3, 66), "it is too short (was all of it copied?)");
 	expect_refused(token_of("a@", 2, 2 + 256 + 3), "it is too long");

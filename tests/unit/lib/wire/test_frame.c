@@ -85,7 +85,7 @@ static const struct {
 	{"\x7f\0\0\1", -EPROTO, "unknown frame type 127"},
 	{"\0\0\0\0", -ESHUTDOWN, "end of session"},
 	{"\1\0\0\0", -ESHUTDOWN, "end of session"},
-	{"\1\x10\0\1", -EMSGSIZE, "frame of 1048577 bytes, at most 1048576"},
+	{"\1\x10\0\1", -EMSGSIZE, "frame of 1048577 bytes exceeds the limit of 1048576"},
 	{"\1\xff\xff\xff", -EMSGSIZE, "frame of 16777215 bytes"},
 };
 

@@ -63,7 +63,7 @@ END_TEST
 
 START_TEST(texts_that_are_not_json_are_refused)
 {
-	refused("", "nothing");
+	refused("", "empty input");
 	refused("   ", "byte");
 	refused("{", "byte");
 	refused("{\"a\":1,}", "byte");
@@ -71,8 +71,8 @@ START_TEST(texts_that_are_not_json_are_refused)
 	refused("{a:1}", "byte");
 	refused("[1,]", "byte");
 	refused("[1 2]", "byte");
-	refused("{} {}", "follows");
-	refused("{}]", "follows");
+	refused("{} {}", "after the value");
+	refused("{}]", "after the value");
 	refused("nul", "byte");
 	refused("NaN", "byte");
 	refused("01", "malformed number");

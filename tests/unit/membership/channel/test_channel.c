@@ -84,7 +84,7 @@ START_TEST(another_key_than_in_the_registry)
 	new_key(&members[MGT2]); /* its listener has the old one */
 	ask(&first, MGT1, "mgt2");
 	first_fails_with(
-		"has another key than mgt2: if it was reinstalled, delete mgt2 and invite it");
+		"the key registered for mgt2: if it was reinstalled, delete mgt2 and invite it");
 	ck_assert_int_eq(first.rc, -EKEYREJECTED);
 	ck_assert_uint_eq(members[MGT2].opened, 0);
 	ck_assert_ptr_nonnull(strstr(status_of(MGT1).error, "to mgt2: the server at 127.0.0.1:"));
@@ -96,7 +96,7 @@ START_TEST(an_agent_that_is_too_old)
 	serve_tls(&members[MGT2], false);
 	ask(&first, MGT1, "mgt2");
 	first_fails_with(
-		"collectived on mgt2 is too old for requests of other members: upgrade it");
+		"collectived on mgt2 is too old to accept requests from other members: upgrade it");
 }
 END_TEST
 
@@ -125,7 +125,7 @@ START_TEST(one_that_never_answers)
 				 members[MGT2].record.port, swallow, NULL, &err),
 		0);
 	ask(&first, MGT1, "mgt2");
-	first_fails_with("it did not answer in time");
+	first_fails_with("timed out waiting for a response");
 	ck_assert_int_ge(loop_now(loop) - start, CHANNEL_TIMEOUT);
 	ck_assert_int_lt(loop_now(loop) - start, CHANNEL_TIMEOUT + USEC_PER_SEC);
 	close(swallowed);
@@ -147,7 +147,7 @@ START_TEST(another_name_or_collective)
 		channel_of(&members[MGT2], _i ? "mgt2" : "mgt9", _i ? "other" : "c");
 	ask(&first, MGT1, "mgt2");
 	first_fails_with(
-		_i ? "belong to different collectives" : "the key is that of mgt2, not of mgt9");
+		_i ? "belong to different collectives" : "the key belongs to mgt2, not to mgt9");
 }
 END_TEST
 
@@ -185,8 +185,8 @@ START_TEST(a_stranger_hears_whether_he_may_have_been_deleted)
 	no_registry = _i;
 	*members[MGT1].record.name = '\0';
 	dial(&first, MGT1, members[MGT2].record.port);
-	first_fails_with(_i ? "mgt2 does not know the members of the collective yet"
-			    : "mgt2 knows no member with the key of this server: it was deleted");
+	first_fails_with(_i ? "mgt2 has not loaded the member list yet"
+			    : "mgt2 does not recognize this server as a member: it was deleted");
 	ck_assert_int_eq(first.rc, -ECONNABORTED);
 }
 END_TEST
@@ -226,9 +226,10 @@ START_TEST(a_deleted_member_is_cut_off_at_once)
 	ck_assert_int_eq(ask_with(&second, members[MGT3].channel, "mgt1", &err), -ENOENT);
 	ck_assert_str_eq(err.text, "mgt1 is not a member of this collective");
 	ask(&first, MGT1, "mgt2");
-	first_fails_with(
-		"mgt2 knows no member with the key of this server: it was deleted, or has joined");
-	ck_assert_ptr_nonnull(strstr(status_of(MGT2).error, ": its key is not that of a member"));
+	first_fails_with("mgt2 does not recognize this server as a member: it was deleted, or has "
+			 "only just joined");
+	ck_assert_ptr_nonnull(
+		strstr(status_of(MGT2).error, ": its key does not belong to any member"));
 }
 END_TEST
 
@@ -270,7 +271,7 @@ START_TEST(an_agent_ends_with_open_streams)
 		return;
 	}
 	first.got.len = 0;
-	first_fails_with("it has ended the connection");
+	first_fails_with("the peer ended the connection");
 	ck_assert_str_eq(status_of(MGT1).error, "");
 }
 END_TEST
@@ -395,7 +396,7 @@ START_TEST(without_quorum_and_forwarders_the_connection_is_direct)
 	forward_through("mgt2", NULL);
 	net_listener_free(TAKE(members[MGT2].listener));
 	ask(&first, MGT1, "mgt3");
-	first_fails_with("mgt2, which forwards to it, can't be reached");
+	first_fails_with("cannot reach the forwarding member mgt2");
 	ask(&second, MGT1, "mgt3");
 	run_until(both_are_over);
 	ck_assert_int_eq(second.closed, present_registry);
@@ -436,7 +437,7 @@ static const struct question {
 	const char *why;
 } questions[] = {
 	{ANSWER_LEN, NULL, 0, ""},
-	{ANSWER_LEN - 1, NULL, -EFBIG, "the answer is too long"},
+	{ANSWER_LEN - 1, NULL, -EFBIG, "the response is too long"},
 	{ANSWER_LEN, "it has no quorum", -EREMOTEIO, "it has no quorum"},
 	{ANSWER_LEN, "collectived 0.2.0 has no service 'ready'", -EPROTONOSUPPORT,
 		"collectived 0.2.0 has no service 'ready'"},

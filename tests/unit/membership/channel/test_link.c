@@ -297,7 +297,7 @@ START_TEST(the_number_of_streams_is_limited)
 	for (unsigned i = 0; i < LINK_STREAMS_MAX; i++)
 		talk_open(&crowd[i], SUBJECT);
 	ck_assert_int_eq(link_open(&refused, client.link, subject, &none, NULL, &err), -ENOSPC);
-	ck_assert_str_eq(err.text, "1024 requests are open there already");
+	ck_assert_str_eq(err.text, "1024 requests to that member are already in progress");
 	rig_run_until(all_are_served);
 	/* the place is free when the other side knows */
 	talk_free(&crowd[500]);

@@ -93,9 +93,9 @@ static const struct {
 	bool greeted;
 	const char *part;
 } cases[] = {
-	{MESSAGE_DATA, 1, "x", false, "a hello has to come first, and only once"},
-	{MESSAGE_PING, 0, "", false, "a hello has to come first, and only once"},
-	{MESSAGE_HELLO, 0, HELLO, true, "a hello has to come first, and only once"},
+	{MESSAGE_DATA, 1, "x", false, "a hello must come first, and only once"},
+	{MESSAGE_PING, 0, "", false, "a hello must come first, and only once"},
+	{MESSAGE_HELLO, 0, HELLO, true, "a hello must come first, and only once"},
 	{MESSAGE_KINDS, 0, "", true, "malformed message: kind 8, 0 bytes"},
 	{0, 0, "", true, "malformed message: kind 0, 0 bytes"},
 	{MESSAGE_OPEN, 0, SUBJECT, true, "stream 0 was opened after 0"},
@@ -154,7 +154,7 @@ START_TEST(more_than_the_window_is_refused)
 	}
 	ck_assert(link_usable(server.link));
 	say(MESSAGE_DATA, 1, "x");
-	ends_because("more was sent than the window allows");
+	ends_because("the peer exceeded the flow control window");
 }
 END_TEST
 
@@ -185,7 +185,7 @@ START_TEST(the_side_that_was_connected_to_opens_no_streams)
 	say(MESSAGE_OPEN, 1, SUBJECT);
 	rig_run_for(USEC_PER_MSEC);
 	why = last_reason();
-	ck_assert_str_eq(why, "only the side that has connected opens streams");
+	ck_assert_str_eq(why, "only the connecting side may open streams");
 }
 END_TEST
 
@@ -224,7 +224,7 @@ START_TEST(one_that_hangs_is_dead_after_some_seconds)
 	ck_assert_int_le(loop_now(rig_loop) - start, LINK_SILENCE + 2 * USEC_PER_SEC);
 	ck_assert_int_ge(loop_now(rig_loop) - start, LINK_SILENCE - USEC_PER_SEC);
 	ck_assert_int_eq(a.rc, -ETIMEDOUT);
-	ck_assert_str_eq(a.why.text, "it does not answer any more");
+	ck_assert_str_eq(a.why.text, "the peer stopped responding");
 }
 END_TEST
 

@@ -209,7 +209,7 @@ START_TEST(a_server_may_die_at_any_step)
 	joiner_done(&j);
 	fake_stop();
 	fake_start(FAKE_CLOSES_AFTER_HANDSHAKE);
-	assert_fails(-ECONNRESET, "closed the connection without an answer");
+	assert_fails(-ECONNRESET, "closed the connection without responding");
 	fake_start(FAKE_CLOSES_AFTER_REQUEST);
 	assert_fails(-ECONNRESET, "try again with the same invitation");
 }
@@ -255,11 +255,11 @@ START_TEST(a_server_without_the_key_is_asked_nothing_and_believed_nothing)
 		{"{\"format\":1,\"error\":{\"code\":\"quorum\",\"text\":\"no quorum\"}}",
 			"Invalid token: no quorum"},
 		{"{\"format\":1,\"error\":{\"code\":\"token\",\"text\":\"\\u001b[2Jbad\"}}",
-			"did not prove that it knows it"},
+			"did not prove that it knows the token"},
 		{"{\"format\":1,\"certificate\":\"x\",\"bundle\":\"y\"}",
-			"did not prove that it knows it"},
-		{"{\"format\":2}", "did not prove that it knows it"},
-		{"Confluent -- v4 --", "did not prove that it knows it"},
+			"did not prove that it knows the token"},
+		{"{\"format\":2}", "did not prove that it knows the token"},
+		{"Confluent -- v4 --", "did not prove that it knows the token"},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -272,7 +272,7 @@ START_TEST(a_server_without_the_key_is_asked_nothing_and_believed_nothing)
 	/* the answer would be valid, but the server did not prove the key */
 	fake_start(FAKE_CLOSES_AFTER_HANDSHAKE);
 	fake.knows_token = false;
-	assert_fails(-EACCES, "did not prove that it knows it");
+	assert_fails(-EACCES, "did not prove that it knows the token");
 	fake_start(FAKE_CLOSES_AFTER_REQUEST);
 	fake.knows_token = false;
 	assert_fails(-EACCES, "did not accept it and gave no reason");
@@ -290,25 +290,25 @@ START_TEST(an_answer_that_does_not_fit_is_refused)
 
 	fake_start(FAKE_ANSWERS);
 	fake.text = "{";
-	assert_fails(-EBADMSG, "cannot be used");
+	assert_fails(-EBADMSG, "invalid response from");
 	fake_start(FAKE_ANSWERS);
 	fake.text = "{\"format\":2,\"version\":\"7.1\"}";
 	assert_fails(-EPROTONOSUPPORT, "version 7.1");
 	fake_start(FAKE_ANSWERS);
 	fake.text = "{\"format\":1,\"certificate\":\"x\",\"bundle\":\"y\"}";
-	assert_fails(-EBADMSG, "cannot be used");
+	assert_fails(-EBADMSG, "invalid response from");
 	fake_start(FAKE_ANSWERS);
 	fake.name = "mgt3";
 	assert_fails(-EBADMSG, "the certificate is for 'mgt3', not for mgt2");
 	fake_start(FAKE_ANSWERS);
 	fake.bundle = "collective-bundle 2\n";
-	assert_fails(-EBADMSG, "cannot be used");
+	assert_fails(-EBADMSG, "invalid response from");
 
 	ck_assert_int_eq(privkey_generate(&key, &err), 0);
 	ck_assert_int_eq(csr_make(key, "mgt2", &csr, &err), 0);
 	fake_start(FAKE_ANSWERS);
 	fake.csr = csr; /* a certificate for someone else's key */
-	assert_fails(-EBADMSG, "cannot be used");
+	assert_fails(-EBADMSG, "invalid response from");
 	free(csr);
 	privkey_free(key);
 
@@ -316,7 +316,7 @@ START_TEST(an_answer_that_does_not_fit_is_refused)
 	ck_assert_int_eq(ca_open(&ca, bundle->ca_key, bundle->ca_certificate, &err), 0);
 	fake_start(FAKE_ANSWERS);
 	fake.ca = ca; /* not the CA of the bundle */
-	assert_fails(-EBADMSG, "cannot be used");
+	assert_fails(-EBADMSG, "invalid response from");
 	ca_free(ca);
 	bundle_free(bundle);
 }

@@ -208,7 +208,7 @@ START_TEST(a_bad_request_is_answered_with_a_reason)
 		{"{\"format\":7,\"version\":\"8.0\"}", "\"version\"", "version 8.0"},
 		{"{\"format\":1,\"name\":\"mgt3\",\"version\":\"1\",\"addresses\":[],\"port\":1,"
 		 "\"csr\":\"x\"}",
-			"\"token\"", "made for mgt2, not for mgt3"},
+			"\"token\"", "issued for mgt2, not for mgt3"},
 		{"{\"format\":1,\"name\":\"mgt2\",\"version\":\"1\",\"addresses\":[],\"port\":1,"
 		 "\"csr\":\"x\"}",
 			"\"request\"", "certificate request"},

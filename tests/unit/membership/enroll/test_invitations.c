@@ -245,7 +245,7 @@ START_TEST(an_expired_invitation_says_when_and_what_to_do)
 	ck_assert_int_eq(key(1, T0 + DAY - 1), 0);
 	ck_assert_int_eq(key(1, T0 + DAY), -ENOENT);
 	ck_assert_int_eq(why(1, T0 + DAY), -EKEYEXPIRED);
-	ck_assert_str_eq(err.text, "expired at 2026-01-02 00:00:00 UTC, make a new one with: "
+	ck_assert_str_eq(err.text, "expired at 2026-01-02 00:00:00 UTC; create a new one with: "
 				   "collective invite mgt2");
 	ck_assert_int_eq(claim(1, KEY_A, "10.0.0.2", T0 + DAY), -EKEYEXPIRED);
 }
@@ -346,7 +346,7 @@ START_TEST(a_new_invitation_replaces_the_old_one)
 	ck_assert_int_eq(key(1, T0 + HOUR), -ENOENT);
 	ck_assert_int_eq(why(1, T0 + HOUR), -EKEYREVOKED);
 	ck_assert_str_eq(
-		err.text, "replaced at 2026-01-01 01:00:00 UTC by a newer invitation of mgt2");
+		err.text, "replaced at 2026-01-01 01:00:00 UTC by a newer invitation for mgt2");
 	ck_assert_int_eq(key(2, T0 + HOUR), 0);
 	ck_assert_int_eq(key(3, T0 + HOUR), 0);
 }
@@ -445,7 +445,7 @@ START_TEST(revoking_a_used_invitation_says_so_and_ends_its_key)
 	ck_assert_int_eq(claim(1, KEY_A, "10.0.0.2", T0), 0);
 	ck_assert_int_eq(mark_used(1, T0), 0);
 	ck_assert_int_eq(revoke_it("mgt2", T0), -EALREADY);
-	ck_assert_str_eq(err.text, "the invitation of mgt2 was redeemed: already used by 10.0.0.2 "
+	ck_assert_str_eq(err.text, "the invitation for mgt2 was redeemed: already used by 10.0.0.2 "
 				   "at 2026-01-01 00:00:00 UTC");
 	ck_assert_int_eq(key(1, T0), -ENOENT);
 	ck_assert_int_eq(revoke_it("mgt2", T0), -EALREADY);

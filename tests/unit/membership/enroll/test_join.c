@@ -89,7 +89,7 @@ START_TEST(an_unknown_token_is_explained)
 
 	ck_assert_int_eq(token_make("mgt2", &token, NULL, &err), 0);
 	joiner_run(&j, token, NULL);
-	assert_out(&j, -EACCES, "Invalid token: this server made no such invitation");
+	assert_out(&j, -EACCES, "Invalid token: this server issued no such invitation");
 	ck_assert_uint_eq(world.redeems, 0);
 	ck_assert_uint_eq(world.refusals, 1);
 }
@@ -135,7 +135,7 @@ START_TEST(an_expired_token_says_when)
 	token = world_invite("mgt2", 2 * HOUR, HOUR);
 	joiner_run(&j, token, NULL);
 	assert_out(&j, -EACCES, "Invalid token: expired at 20");
-	assert_out(&j, -EACCES, "make a new one with: collective invite mgt2");
+	assert_out(&j, -EACCES, "create a new one with: collective invite mgt2");
 	ck_assert_uint_eq(world.redeems, 0);
 }
 END_TEST
@@ -350,7 +350,7 @@ START_TEST(revoked_while_it_is_redeemed_gives_nothing_away)
 	ck_assert_int_eq(world_settle(), 0);
 	world_register(world.held[0]);
 	ck_assert_int_eq(world.done_rc, -EKEYREVOKED);
-	ck_assert_ptr_nonnull(strstr(world.done_err.text, "mgt2 was registered but is not let in"));
+	ck_assert_ptr_nonnull(strstr(world.done_err.text, "mgt2 was registered but not admitted"));
 	world_run_until(joiner_is_done, &j);
 	assert_out(&j, -EACCES, "Invalid token: revoked at 20");
 }
@@ -439,7 +439,7 @@ START_TEST(what_is_no_token_or_server_is_refused_at_once)
 	options.server = "mgt1:99999";
 	ck_assert_int_eq(
 		enroll_client_new(&client, world.loop, &options, NULL, NULL, &err), -EINVAL);
-	ck_assert_ptr_nonnull(strstr(err.text, "'mgt1:99999' is not a server"));
+	ck_assert_ptr_nonnull(strstr(err.text, "invalid server 'mgt1:99999'"));
 	privkey_free(key);
 }
 END_TEST

@@ -16,7 +16,7 @@ START_TEST(without_a_note_on_disk_nothing_is_registered)
 	token = world_invite("mgt2", 0, HOUR);
 	world_block_writes(true);
 	joiner_run(&j, token, NULL);
-	assert_out(&j, -EAGAIN, "cannot note who redeems the invitation of mgt2");
+	assert_out(&j, -EAGAIN, "cannot record who is redeeming the invitation for mgt2");
 	ck_assert_uint_eq(world.redeems, 0);
 	world_block_writes(false);
 	joiner_run(&k, token, NULL);
@@ -33,7 +33,7 @@ START_TEST(without_a_note_that_it_is_used_nothing_is_answered)
 	world_register(world.held[0]);
 	ck_assert_int_lt(world.done_rc, 0);
 	world_run_until(joiner_is_done, &j);
-	assert_out(&j, -EAGAIN, "cannot write its file");
+	assert_out(&j, -EAGAIN, "cannot write its invitations file");
 	joiner_done(&j);
 	world_block_writes(false);
 	world.redeem = WORLD_REGISTERS;

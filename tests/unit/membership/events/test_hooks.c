@@ -194,11 +194,10 @@ START_TEST(misspelled_names_of_events_are_reported)
 	ck_assert_str_eq(found("leader"), "");
 	ck_assert_uint_eq(programs.n_misnamed, 3);
 	for (size_t i = 0; i < programs.n_misnamed; i++) {
-		told += strstr(programs.misnamed[i],
-				"manager-gained.sh: there is no such event, did "
-				"you mean manager-gained?") != NULL;
-		told += strstr(programs.misnamed[i], "did you mean manager-lost?") != NULL;
-		told += strstr(programs.misnamed[i], "did you mean quorum-lost?") != NULL;
+		told += strstr(programs.misnamed[i], "manager-gained.sh: unknown event (did "
+						     "you mean 'manager-gained'?)") != NULL;
+		told += strstr(programs.misnamed[i], "did you mean 'manager-lost'?)") != NULL;
+		told += strstr(programs.misnamed[i], "did you mean 'quorum-lost'?)") != NULL;
 	}
 	ck_assert_uint_eq(told, 3);
 }

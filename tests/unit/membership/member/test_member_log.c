@@ -104,11 +104,11 @@ START_TEST(each_change_of_a_member_is_logged_once)
 	record(r, "mgt1", false, true);
 	record(r, "mgt4", true, false);
 	expect(log, r,
-		"info registry: mgt4 is a member now (nonvoting)\n"
-		"info registry: mgt1 is no longer a member\n");
+		"info registry: mgt4 is now a member (nonvoting)\ninfo registry: mgt1 is no longer "
+		"a member\n");
 	active(r, "mgt3", false);
 	leads(r, "mgt2");
-	expect(log, r, "info registry: mgt2 leads\n");
+	expect(log, r, "info registry: mgt2 is the leader\n");
 	leads(r, NULL);
 	leads(r, "mgt3");
 	expect(log, r, "");
@@ -132,9 +132,9 @@ START_TEST(a_nonvoting_member_logs_that_nobody_leads)
 	roster_listing_end(r, 0, revision);
 	expect(log, r, "info registry: 3 members, 2 active; the leader is mgt1\n");
 	leads(r, NULL);
-	expect(log, r, "info registry: nobody leads\n");
+	expect(log, r, "info registry: there is no leader\n");
 	leads(r, "mgt2");
-	expect(log, r, "info registry: mgt2 leads\n");
+	expect(log, r, "info registry: mgt2 is the leader\n");
 	member_log_free(log);
 	roster_free(r);
 	loop_free(loop);
