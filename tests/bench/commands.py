@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from harness.agent import spawn_command  # noqa: E402 needs the path above
 from harness.etcd import EtcdCluster  # noqa: E402 needs the path above
-from harness.own import OwnSite  # noqa: E402 needs the path above
+from harness.site import Site  # noqa: E402 needs the path above
 from harness.wait import wait_until  # noqa: E402 needs the path above
 
 TIMEOUT = 3600  # seconds; the commands are to end by themselves
@@ -126,7 +126,7 @@ def main():
     parser.add_argument("--nodes", type=int, default=200000)
     parser.add_argument("--log", help="write the logs of all agents to this file")
     args = parser.parse_args()
-    run = Run(OwnSite(), args.nodes, args.log)
+    run = Run(Site(confluent=None), args.nodes, args.log)
     print(f"| with {args.nodes} nodes | took | result |\n|---|---|---|")
     try:
         for part in (run.edit, run.save, run.manage, run.shrink, run.restore, run.migrate):

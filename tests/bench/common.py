@@ -12,20 +12,18 @@ from typing import Iterator, Sequence
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 from harness.agent import spawn_command  # noqa: E402 needs the path above
-from harness.own import OwnSite, Server  # noqa: E402 needs the path above
+from harness.own import Server  # noqa: E402 needs the path above
+from harness.site import Site  # noqa: E402 needs the path above
 from harness.wait import wait_until  # noqa: E402 needs the path above
 
 TIMEOUT = 900  # seconds, for anything
-
-
-class DefaultSite(OwnSite):
-    ttl = 6  # the default; tests have a longer one
+SHIPPED_TTL = 6  # seconds; tests have a longer one
 
 
 @contextlib.contextmanager
-def default_site() -> Iterator[OwnSite]:
+def default_site() -> Iterator[Site]:
     """Without members yet. They get the built-in etcd and default options."""
-    site = DefaultSite()
+    site = Site(confluent=None, ttl=SHIPPED_TTL)
     try:
         yield site
     finally:

@@ -26,7 +26,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import following  # noqa: E402 needs the path above
 from harness.agent import spawn_command  # noqa: E402 needs the path above
 from harness.etcdclient import b64  # noqa: E402 needs the path above
-from harness.own import OwnSite, Server  # noqa: E402 needs the path above
+from harness.own import Server  # noqa: E402 needs the path above
+from harness.site import Site  # noqa: E402 needs the path above
 from harness.wait import wait_until  # noqa: E402 needs the path above
 from harness.wire import Session  # noqa: E402 needs the path above
 
@@ -106,7 +107,7 @@ def many(members: List[Server], nodes: int, rounds: int) -> Dict[str, List[Tuple
     return results
 
 
-def offline_members(site: OwnSite, first: Server, count: int) -> List[str]:
+def offline_members(site: Site, first: Server, count: int) -> List[str]:
     """Members for `collective delete`."""
     servers = [site.agent(f"gone{number}") for number in range(count)]
     with site.set_up():
@@ -207,7 +208,7 @@ def main() -> None:
     if args.inside:
         print(json.dumps(in_confluent(os.environ["CONFLUENT"], args.inside, args.nodes, args.rounds)))
         return
-    site = OwnSite()
+    site = Site(confluent=None)
     try:
         members = site.grown(3, ttl=8)
         first = members[0]

@@ -10,14 +10,15 @@ import sys
 from common import TIMEOUT, duration, header, row
 from harness.agent import COMMAND
 from harness.follower_discovery import devices, mac
-from harness.following import RealSite
+from harness.hosting import External
+from harness.site import Site
 
 RATIO_MAX = 1.5
 SINGLE, ONE, SPREAD, SHARED = "one member", "`--all`, one has all", "each has a third", "each has all"
 CASES = SINGLE, ONE, SPREAD, SHARED
 
 
-def place(site: RealSite, case: str, count: int) -> None:
+def place(site: Site, case: str, count: int) -> None:
     for index, server in enumerate(site.servers):
         numbers = range(index, count, 3) if case == SPREAD else range(count)
         if index and case in (SINGLE, ONE):
@@ -25,7 +26,7 @@ def place(site: RealSite, case: str, count: int) -> None:
         server.control("see", devices(numbers), timeout=TIMEOUT)
 
 
-def measure(site: RealSite, case: str, words: str, mark: str, count: int) -> float:
+def measure(site: Site, case: str, words: str, mark: str, count: int) -> float:
     """The output has to have the mark that many times."""
     prefix = () if case == SINGLE else (COMMAND, "on", "--all")
     answer = site.servers[0].system.ask("env", f"CONFLUENT_HOST={site.agents[0].socket}", *prefix, "nodediscover",
@@ -34,7 +35,7 @@ def measure(site: RealSite, case: str, words: str, mark: str, count: int) -> flo
     return answer.seconds
 
 
-def run(site: RealSite, count: int, rounds: int, imported: int) -> float:
+def run(site: Site, count: int, rounds: int, imported: int) -> float:
     """Returns the highest ratio of `list`."""
     times: dict[str, dict[str, list[float]]] = {}
     table = pathlib.Path(site.folder, "nodes.csv")
@@ -65,7 +66,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--imported", type=int, default=20, help="rows of the CSV file; 0: no import")
     args = parser.parse_args()
-    site = RealSite()
+    site = Site(etcd=External())
     try:
         ratio = run(site.start(), args.devices, args.rounds, args.imported)
     finally:

@@ -22,7 +22,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from harness import detached  # noqa: E402
 from harness.etcdclient import Key, b64, prefix_end  # noqa: E402
-from harness.own import OwnSite, Server  # noqa: E402
+from harness.own import Server  # noqa: E402
+from harness.site import Site  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 
 TTL = 6  # the default
@@ -53,7 +54,7 @@ class Watch:
     """When one etcd has reported the changes of active keys and of the history. Each transaction of moves writes its counts
     into the history, so there is no need to watch the nodes, which would cost as much as a further member."""
 
-    def __init__(self, site: OwnSite, server: Server) -> None:
+    def __init__(self, site: Site, server: Server) -> None:
         self.active, self.history = site.key("active/"), site.key("history/")
         self.gone: dict[str, float] = {}
         self.entries: dict[str, dict] = {}
@@ -102,7 +103,7 @@ class Watch:
 
 
 class Failover:
-    def __init__(self, site: OwnSite, nodes: int) -> None:
+    def __init__(self, site: Site, nodes: int) -> None:
         self.site, self.nodes = site, nodes
         self.members = site.grown(3, ttl=TTL)
         self.members[0].run("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
@@ -168,7 +169,7 @@ def spread(values: typing.Sequence[float]) -> str:
 
 def table(nodes: int, kills: int) -> list[str]:
     took: dict[Case, list[Times]] = {case: [] for case in CASES}
-    site = OwnSite(failover={"hold_down": 0, "start_delay": 0})
+    site = Site(confluent=None, failover={"hold_down": 0, "start_delay": 0})
     try:
         failover = Failover(site, nodes)
         for case in CASES * kills:

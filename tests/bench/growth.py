@@ -10,7 +10,8 @@ from typing import Iterator
 
 from common import (TIMEOUT, command, cpu_seconds, database, default_site, duration, header, longest_stall,
                     resident_mib, row, start, stop)
-from harness.own import OwnSite, Server
+from harness.own import Server
+from harness.site import Site
 
 ATTRIBUTES = "collective.manager=mgt1 collective.managercandidates=mgt1,mgt2 location.rack=r{n1/40} custom.owner=nobody"
 
@@ -24,7 +25,7 @@ def watch(member: Server) -> float:
         return time.perf_counter() - began
 
 
-def measure(site: OwnSite, nodes: int) -> Iterator[tuple[str, str]]:
+def measure(site: Site, nodes: int) -> Iterator[tuple[str, str]]:
     members = site.grown(3)
     first, away = members[0], members[2]
     stalls = []

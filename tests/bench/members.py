@@ -15,7 +15,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 from harness import detached  # noqa: E402 needs the path above
-from harness.own import OwnSite, Server  # noqa: E402 needs the path above
+from harness.own import Server  # noqa: E402 needs the path above
+from harness.site import Site  # noqa: E402 needs the path above
 from harness.traffic import Traffic  # noqa: E402 needs the path above
 from harness.wait import wait_until  # noqa: E402 needs the path above
 
@@ -32,7 +33,7 @@ def mebibytes(pid: int, field: str) -> float:
         return next(int(line.split()[1]) for line in f if line.startswith(field + ":")) / 1024
 
 
-def grow(site: OwnSite, size: int) -> None:
+def grow(site: Site, size: int) -> None:
     first = site.agents[0]
     # started here, because a process of the harness ends with the thread that has started it
     added = [site.agent(f"mgt{number}", ttl=TTL) for number in range(len(site.agents) + 1, size + 1)]
@@ -46,7 +47,7 @@ def grow(site: OwnSite, size: int) -> None:
     time.sleep(6)  # a new member tests its ports, writes what it has found, and closes those connections
 
 
-def measure(site: OwnSite, seconds: float) -> dict[str, float]:
+def measure(site: Site, seconds: float) -> dict[str, float]:
     name = site.agents[0].leader()
     leader = next(m.process.popen.pid for m in site.agents if m.title == name)
     agents = [m.process.popen.pid for m in site.agents]
@@ -102,7 +103,7 @@ def main() -> None:
     if len(sizes) < 2 or sizes[0] < 3 or sizes[-1] > 250:
         parser.error("give two or more sizes from 3 to 250")
     results = {}
-    site = OwnSite()
+    site = Site(confluent=None)
     try:
         site.grown(3, ttl=TTL)
         for size in sizes:

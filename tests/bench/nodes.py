@@ -16,7 +16,8 @@ import following
 from common import (command, cpu_seconds, database, default_site, duration, header, longest_stall, resident_mib, row,
                     spread, start, stop)
 from harness import detached
-from harness.own import OwnSite, Server
+from harness.own import Server
+from harness.site import Site
 from harness.wait import wait_until
 from harness.wire import Session
 from own_etcd import Losses
@@ -90,7 +91,7 @@ def beside_large_change(member: Server, nodes: int) -> list[float]:
     return took
 
 
-def measure(site: OwnSite, nodes: int, seconds: float) -> tuple[dict[Step, list[float]], list[tuple[str, str]]]:
+def measure(site: Site, nodes: int, seconds: float) -> tuple[dict[Step, list[float]], list[tuple[str, str]]]:
     """Prints the table of the idle server; returns the times of the steps, and rows that confluent has no match for."""
     members = site.grown(3)
     first, second, third = members

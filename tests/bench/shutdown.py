@@ -16,7 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 from harness import detached  # noqa: E402 needs the path above
-from harness.own import OwnSite  # noqa: E402 needs the path above
+from harness.site import Site  # noqa: E402 needs the path above
 from harness.wait import wait_until  # noqa: E402 needs the path above
 
 BAR = 2  # seconds for 10,000 nodes
@@ -102,8 +102,7 @@ def main():
     parser.add_argument("--nodes", type=int, default=10000)
     parser.add_argument("--runs", type=int, default=3)
     args = parser.parse_args()
-    OwnSite.ttl = 6
-    site = OwnSite()
+    site = Site(confluent=None, ttl=6)
     try:
         members = site.grown()
         members[0].run("nodegroupdefine compute collective.managercandidates=mgt[1:3]")

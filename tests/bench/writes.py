@@ -17,7 +17,8 @@ import time
 from common import cpu_seconds
 from harness.agent import spawn_command
 from harness.wire import JSON, Session
-from harness.world import World
+from harness.hosting import External
+from harness.site import Site
 
 
 def agent_request(number):
@@ -110,7 +111,7 @@ def main():
     parser.add_argument("--writes", type=int, default=5000)
     parser.add_argument("--rounds", type=int, default=5)
     args = parser.parse_args()
-    world = World(etcds=1)
+    world = Site(etcd=External(), confluent=None)
     try:
         member, _ = world.found(proxied=False)
         process = spawn_command("nodedefine", "n1-n2000", socket=member.socket)

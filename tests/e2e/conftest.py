@@ -1,11 +1,15 @@
-"""Fixtures: `world` is a fresh site with one etcd, `site` makes others, `lab` some on a wire. The tests of a
-file share what `shared_site` makes, and `pair` and `trio`; they leave it as they found it."""
+"""The fixtures and marks of all end-to-end tests.
+
+`new_site` makes a Site (harness/site.py) for one test, and `shared_site` for all tests of a file, which leave it as they
+found it. `each_etcd` and `shared_etcd` run their tests with both kinds of etcd. `world`, `world3`, `pair` and `trio` are
+ready-made, with an external etcd and without confluent."""
 
 import collections
 import os
 import shutil
 import signal
 import sys
+import warnings
 
 import pytest
 
@@ -20,13 +24,13 @@ from harness.agent import AGENT, COMMAND, Agent  # noqa: E402
 from harness.confluent import CONFLUENT, Confluent, System, version  # noqa: E402
 from harness.etcd import etcd_binary, etcd_version  # noqa: E402
 from harness.fleet import Fleet  # noqa: E402
+from harness.hosting import BuiltIn, External  # noqa: E402
 from harness.netns import Wire  # noqa: E402
-from harness.own import OwnLab, OwnSite  # noqa: E402
 from harness.required import missing  # noqa: E402
-from harness.wirelab import Lab  # noqa: E402
-from harness.world import World  # noqa: E402
+from harness.site import KEEP, Site  # noqa: E402
 
 SLOW_SECONDS = 20
+ETCDS = [pytest.param(BuiltIn(), id="built-in"), pytest.param(External(), id="external")]
 # Without sanitizers, glibc overwrites what is freed, so that a later use of it fails. Its cache would bypass that.
 PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"}
 
@@ -50,13 +54,8 @@ def pytest_runtest_makereport(item, call):
     if report.when == "call":
         item.failed = report.failed
     if report.failed and call.when == "call":
-        worlds = {}
-        for value in item.funcargs.values():
-            for one in value if isinstance(value, list) else [value]:
-                if isinstance(one, World):
-                    worlds[one.folder] = one
-        for one in worlds.values():
-            report.sections.append(("what happened", one.dump()[-16000:]))
+        for site in item.funcargs.get("sites", []) + item.funcargs.get("shared_sites", []):
+            report.sections.append(("what happened", site.dump()[-16000:]))
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -115,6 +114,8 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         shared = item.get_closest_marker("shared")
         piece = item.path.stem if shared else item.nodeid
+        if "shared_etcd" in item.fixturenames:
+            piece += "-" + type(item.callspec.params["shared_etcd"]).__name__
         if shared:
             item.add_marker(pytest.mark.xdist_group(piece))
         pieces[item] = piece
@@ -123,63 +124,59 @@ def pytest_collection_modifyitems(config, items):
     items.sort(key=lambda item: -takes[pieces[item]])
 
 
-def _worlds():
+def _sites():
     made = []
     yield made
     found = []
-    for world in made:
-        found += world.shut_down()
+    for site in made:
+        found += site.shut_down()
+        if KEEP:
+            warnings.warn(f"kept: {site.folder}/site.log")
     if found:
         pytest.fail("after the test: " + "\n".join(found), pytrace=False)
 
 
-def _maker(worlds, kind=World):
-    def make(**kwargs):
-        worlds.append(kind(**kwargs))
-        return worlds[-1]
+def _maker(sites):
+    def make(**arguments):
+        sites.append(Site(**arguments))
+        return sites[-1]
     return make
 
 
 @pytest.fixture
-def worlds():
+def sites():
     """All the sites of a test, for its report."""
-    yield from _worlds()
+    yield from _sites()
 
 
 @pytest.fixture(scope="module")
-def shared_worlds():
+def shared_sites():
     """All the sites that the tests of a file share."""
-    yield from _worlds()
+    yield from _sites()
 
 
 @pytest.fixture
-def site(worlds):
-    """Makes sites: site(etcds=3, tls="server", …)."""
-    return _maker(worlds)
+def new_site(sites):
+    """Takes the arguments of Site."""
+    return _maker(sites)
 
 
 @pytest.fixture(scope="module")
-def shared_site(shared_worlds):
-    """As `site`, for all tests of a file."""
-    return _maker(shared_worlds)
+def shared_site(shared_sites):
+    """As `new_site`, for all tests of a file."""
+    return _maker(shared_sites)
 
 
-@pytest.fixture
-def lab(worlds):
-    """Makes sites on a wire: lab(etcds=3, together=False, …), see harness/wirelab.py."""
-    return _maker(worlds, Lab)
+@pytest.fixture(params=ETCDS)
+def each_etcd(request):
+    """For new_site(etcd=each_etcd)."""
+    return request.param
 
 
-@pytest.fixture
-def own_site(worlds):
-    """Makes sites whose members run their own etcd: own_site(installed=("3.5",), …), see harness/own.py."""
-    return _maker(worlds, OwnSite)
-
-
-@pytest.fixture
-def own_lab(worlds):
-    """The same on a wire."""
-    return _maker(worlds, OwnLab)
+@pytest.fixture(scope="module", params=ETCDS)
+def shared_etcd(request):
+    """For shared_site(etcd=shared_etcd)."""
+    return request.param
 
 
 @pytest.fixture
@@ -207,32 +204,32 @@ def make_confluent(tmp_path):
 
 
 @pytest.fixture
-def world(site):
-    return site(etcds=1)
+def world(new_site):
+    return new_site(etcd=External(), confluent=None)
 
 
 @pytest.fixture
-def world3(site):
-    return site(etcds=3)
+def world3(new_site):
+    return new_site(etcd=External(3), confluent=None)
 
 
 @pytest.fixture
 def short_leases(monkeypatch):
     """For a test that waits for a lease to end, or for a timeout that follows from member.ttl."""
-    monkeypatch.setattr(World, "ttl", 5)
-    monkeypatch.setattr(OwnSite, "ttl", 8, raising=False)  # each server has an etcd to run, too
+    for kind in (BuiltIn, External):
+        monkeypatch.setattr(kind, "ttl", kind.short_ttl)
 
 
 @pytest.fixture(scope="module")
 def trio(shared_site):
     """[mgt1, mgt2, mgt3] on three etcd, of which mgt1 founded and leads."""
-    return shared_site(etcds=3).collective(3)
+    return shared_site(etcd=External(3), confluent=None).collective(3)
 
 
 @pytest.fixture(scope="module")
 def pair(shared_site):
     """[mgt1, mgt2] on one etcd."""
-    return shared_site().collective(2)
+    return shared_site(etcd=External(), confluent=None).collective(2)
 
 
 def pytest_generate_tests(metafunc):

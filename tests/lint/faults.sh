@@ -15,7 +15,7 @@ sed -n 's/^| \(F[0-9]*\) /\1 /p' "$scenarios" |
 	awk '{ row = $1; while (match($0, /`test_[a-z0-9_]+`/)) {
 		print row, substr($0, RSTART + 1, RLENGTH - 2); $0 = substr($0, RSTART + RLENGTH) } }' |
 	sort -u >"$scratch/told"
-sed -n 's/^def \(test_f\([0-9]*\)_[a-z0-9_]*\)(.*/F\2 \1/p' tests/e2e/test_*.py | sort -u >"$scratch/there"
+sed -n 's/^def \(test_f\([0-9]*\)_[a-z0-9_]*\)(.*/F\2 \1/p' tests/e2e/*/test_*.py | sort -u >"$scratch/there"
 [ -s "$scratch/there" ] || found "no tests of faults in tests/e2e"
 
 count_in "in $scenarios, but no such test" <<END
@@ -29,7 +29,7 @@ $(grep '^| ' "$scenarios" | grep -vE '^\| fault \||test_[a-z]')
 END
 count_in "named in $scenarios, but missing" <<END
 $(grep -oE '[a-z0-9_/]*test_[a-z0-9_.]{4,}' "$scenarios" | sort -u | while IFS= read -r name; do
-	[ -f "$name" ] || grep -q "^def $name(" tests/e2e/test_*.py || echo "$name"
+	[ -f "$name" ] || grep -q "^def $name(" tests/e2e/*/test_*.py || echo "$name"
 done)
 END
 finish

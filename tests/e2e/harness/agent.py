@@ -83,6 +83,7 @@ class Agent:
         self.socket = os.path.join(self.home, "api.sock")
         self.config_file = os.path.join(self.home, "collective.conf")
         self.port = free_port()
+        self.host = None  # of a wire
         self.enter = []  # what its argv begins with
         self.program, self.command = AGENT, COMMAND
         self.proxies = []

@@ -88,7 +88,7 @@ class Act(threading.Thread):
 
 
 class Journey:
-    """On an OwnLab. seconds: how long a fault may last. until: none begins after that many seconds.
+    """On a wire. seconds: how long a fault may last. until: none begins after that many seconds.
     always: (the title of a server, a key of FAULTS) for all states, instead of the seed's choice."""
 
     def __init__(self, site, seed=1, seconds=SECONDS, until=1e9, always=None):

@@ -1,9 +1,8 @@
 """The real confluent, unmodified. CONFLUENT is a folder with what its packages install in /opt/confluent.
 
-With CONFLUENT set, `Site` of following.py has real confluents in the place of the stand-ins:
+With CONFLUENT set, a Site has real confluents in the place of the stand-ins:
 
-    worlds.append(Site())
-    server = worlds[-1].start(2).servers[0]             # mark the test `confluent`, or `real_confluent` if it needs one
+    server = new_site().start(2).servers[0]             # mark the test `confluent`, or `real_confluent` if it needs one
     server.system.run("useradd", "-G", "users", "alice")  # only this server and its agent know the account
     server.tool("nodepower", "n1", user="alice")        # confluent's tool, at the agent's socket: an Answer
     server.tool("nodepower", "n1", direct=True)         # as root, at confluent's own socket
@@ -12,10 +11,8 @@ With CONFLUENT set, `Site` of following.py has real confluents in the place of t
     server.confluent.http("GET", "/nodes/", headers)    # its web API: (status, body)
     server.folder, server.confluent.logs                # its /etc/confluent and /var/log/confluent
 
-    alone = site.standalone("alone")                    # a Confluent without an agent; it has `system` and tool(), too
-
 Each server is a host on a wire (netns.py) with a mount namespace, so this host's /etc, /run and /var stay as they are.
-The nodes that Site.start() defines have simulated BMCs; site.bmc() makes another one."""
+The nodes that Site.start() defines have simulated BMCs; site.confluents.bmc() makes another one."""
 
 import contextlib
 import http.client

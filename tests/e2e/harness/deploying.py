@@ -12,11 +12,11 @@ import struct
 import subprocess
 
 from .confluent import CONFLUENT
+from .confluents import StandIns
 from .follower_link import spawn
 from .following import DEADLINE, RealServer, Server
 from .required import missing
 from .wait import wait_until
-from .wirelab import Lab
 
 
 def run(*argv, **kwargs):
@@ -177,36 +177,39 @@ class RealDeployer(RealServer, Deployer):
             return 503
 
 
-class DeployingLab(Lab):
+class Deployers(StandIns):
+    """The confluents of a Site, with the files and services that deployment needs."""
+
+    needs_wire = True
+
     def __init__(self, real=bool(CONFLUENT)):
+        super().__init__()
+        self.real, self.original = real, None
+
+    def attach(self, site):
         if not shutil.which("ssh-keygen"):
             missing("ssh-keygen is not installed")
-        self.servers, self.real = [], real
-        super().__init__(etcds=1)
-        self.original = pathlib.Path(self.folder, "original")
+        super().attach(site)
+        self.original = pathlib.Path(site.folder, "original")
+
+    def make_server(self, agent):
+        if not self.real:
+            return Deployer(agent)
+        server = RealDeployer(agent, None)
+        self.site.cleanup.callback(server.system.close)
+        return server
 
     def start(self, size=3):
         """Nobody deploys yet."""
-        for number in range(1, size + 1):
-            agent = self.agent(f"mgt{number}", start=False, name=f"mgt{number}")
-            self.servers.append(RealDeployer(agent, None) if self.real else Deployer(agent))
-            self.servers[-1].revive()
-        first = self.agents[0]
-        for agent in self.agents[1:]:
-            token = first.invite(agent.title)
-            wait_until(first.is_active, 60, "mgt1 to found the collective")
-            answer = agent.join(first, token)
-            assert answer.rc == 0, answer
-        self.settled(self.agents)
-        for server in self.servers:
+        self.site.start_servers(size)
+        for server in self.site.servers:
             wait_until(lambda server=server: server.state()["following"] and server.state()["uuid"], DEADLINE,
                        f"{server} to follow")
-        return self
 
     def deploy(self):
         """Initializes all servers, and gives them equal files with the profile tiny."""
-        first = self.servers[0]
-        for server in self.servers:
+        first = self.site.servers[0]
+        for server in self.site.servers:
             server.initialize(first.site)
             shutil.copytree(server.etc / "ssh", self.original / server.title)
         (first.site / "confluent_uuid").write_text(first.state()["uuid"] + "\n")
@@ -214,32 +217,25 @@ class DeployingLab(Lab):
         first.add_profile("tiny")
         shutil.copytree(first.files, self.original / "files", symlinks=True)
         self.restore()
-        for server in self.servers:
+        for server in self.site.servers:
             wait_until(server.listens, DEADLINE, f"{server} to listen for nodes", every=0.2)
 
     def restore(self):
         """As after deploy()."""
-        self.wire.heal()
-        for server in self.servers:
+        self.site.wire.heal()
+        for server in self.site.servers:
             for source, target in (("files", server.files), (server.title, server.etc / "ssh")):
                 shutil.rmtree(target, ignore_errors=True)
                 shutil.copytree(self.original / source, target, symlinks=True)
             server.serve()
 
-    def shut_down(self):
-        for server in self.servers:
+    def stop(self):
+        for server in self.site.servers:
             for port in (443, *server.udp):
                 server.close(port)
             for process in server.log:
                 process.kill()
-        return super().shut_down()
-
-    def end_agents(self):
-        found = super().end_agents()
-        for server in self.servers:
-            if server.confluent:
-                server.system.close()
-        return found
+        return []
 
 
 class DeadMount:

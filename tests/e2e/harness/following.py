@@ -1,31 +1,25 @@
-"""Sites whose confluents follow their agents: each server has an agent, a guard, a bridge and a confluent.
+"""A server whose confluent follows its agent: it has an agent, a guard, a bridge and a confluent.
 
 That is the stand-in of follower.py, or with CONFLUENT the real one: confluent.py says how to use it."""
 
 import base64
 import contextlib
 import os
-import re
 import shutil
 import socket
 import ssl
 import subprocess
 import sys
 
-from .agent import AGENT, SANITIZER_REPORT
-from .confluent import BMC_PASSWORD, BMC_USER, CONFLUENT, Bmc, Confluent, System, version as installed_version
-from .confluent_control import BOOT_NETWORK, NODE_ADDRESS, Control, node_uuid
-from .follower_database import VERSIONS
+from .agent import AGENT
+from .confluent import Confluent, System, version as installed_version
+from .confluent_control import Control
 from .follower_link import Frames, tls_context
 from .guard import LIST, Group, Guard
 from .ports import free_port
 from .process import Process
-from .required import missing
-from .serial import Serial
 from .wait import wait_until
 from .wire import Session
-from .wirelab import Lab
-from .world import World
 
 DEADLINE = 40  # seconds; it includes a start of confluent and its pause between attempts to connect
 
@@ -41,11 +35,12 @@ class Server:
     """As `collective hardware enable` leaves it. `processes` has those that run beside the agent, by their names."""
 
     confluent = None  # the real one
-    host = None  # of a wire
     helper_program = AGENT  # of guard and bridge
 
     def __init__(self, agent, version):
         self.agent, self.title, self.version = agent, agent.title, version
+        self.host = agent.host
+        self.ready_at, self.ended = 0, []  # see shipped.py
         self.folder, self.port, self.socket = self.place()
         self.group = Group(os.path.join(agent.home, "group"), LIST)
         self.processes, self.log = {}, []
@@ -166,10 +161,10 @@ class Server:
 
 
 class RealServer(Server):
-    """With the real confluent. The agent is one of a Lab. outside: the host of the nodes."""
+    """With the real confluent. The agent is on a wire. outside: the host of the nodes."""
 
     def __init__(self, agent, outside):
-        self.host, self.outside = agent.host, outside
+        self.outside = outside
         self.system = System(agent.host, os.path.join(agent.home, "system"))
         self.confluent = Confluent(self.system, os.path.join(agent.home, "confluent"))
         agent.enter = self.system.enter
@@ -205,196 +200,3 @@ class RealServer(Server):
     def tool(self, *argv, direct=False, **kwargs):
         """The Answer of a program on this server, at the agent's socket or at confluent's. See System.tool()."""
         return self.system.tool(self.socket if direct else self.agent.socket, *argv, **kwargs)
-
-
-class StandInSite(World):
-    """`servers` are those whose confluents follow; they alternate between the recorded versions."""
-
-    COMPLAINT = "failure:|Traceback"
-
-    def __init__(self, **cluster):
-        super().__init__(**cluster)
-        self.servers = []
-        self.marks = 0
-
-    def server(self, title):
-        """Not started."""
-        agent = self.agent(title, start=False, name=title)
-        self.servers.append(Server(agent, VERSIONS[len(self.servers) % len(VERSIONS)]))
-        return self.servers[-1]
-
-    def join(self, agent):
-        """To mgt1, which runs."""
-        answer = agent.join(self.agents[0], self.agents[0].invite(agent.title))
-        assert answer.rc == 0, answer
-
-    def start(self, size=3):
-        """mgt1, mgt2, …, of which mgt1 manages n1 and its console, and so on."""
-        for number in range(1, size + 1):
-            server = self.server(f"mgt{number}")
-            server.revive()
-            if number > 1:
-                self.join(server.agent)
-            else:
-                server.agent.invite("mgt2")
-                wait_until(server.agent.is_active, 60, "mgt1 to found the collective")
-        self.run("nodedefine probe")
-        self.identify("probe")
-        for number, server in enumerate(self.servers, 1):
-            self.run(f"nodedefine n{number} collective.manager={server} collective.managercandidates=mgt[1:{size}]",
-                     *self.bmc(f"n{number}"))
-        self.serving()
-        return self
-
-    def bmc(self, _):
-        """The attributes of a node that has power and a console."""
-        return "console.method=ipmi", "hardwaremanagement.method=ipmi"
-
-    def power(self):
-        """{node: the state that was set}; a stand-in keeps it for the nodes that it manages."""
-        found = [server.state()["power"] for server in self.servers]
-        assert all(server.value(node, "collective.manager") == server.title
-                   for server, nodes in zip(self.servers, found) for node in nodes)
-        return {node: state for nodes in found for node, state in nodes.items()}
-
-    def identify(self, noderange):
-        """Gives nodes what confluent needs to recognize them when they boot."""
-
-    def run(self, line, *arguments):
-        return self.agents[0].run(line, *arguments)
-
-    def stored(self, node, attribute):
-        """The node's own value in etcd."""
-        key = self.etcd.get(self.key(f"nodes/{node}/{attribute}"))
-        return key and key.value
-
-    def serving(self, servers=None):
-        """Waits until their confluents have all that was written so far, and make offers."""
-        servers = servers or self.servers
-        self.marks += 1
-        mark = f"mark{self.marks}"
-        # a change of deployment.* would pass earlier ones
-        wait_until(lambda: servers[0].agent.run(f"nodeattrib probe deployment.pendingprofile=mark info.note={mark}"),
-                   DEADLINE, "a write")
-        for server in servers:
-            def serves(server=server):
-                server.revive(["confluent"])
-                return (server.state()["following"] and server.value("probe", "info.note") == mark and
-                        server.control("offer", "probe"))
-            wait_until(serves, DEADLINE, f"{server} to serve", every=0.05)
-
-    def heal(self):
-        for server in self.servers:
-            server.agent.network("pass")
-            server.revive()
-        self.settled([server.agent for server in self.servers])
-        self.serving()
-
-    def dump(self):
-        for server in self.servers:
-            for process in server.log:
-                self.notes += [(t, f"[{server} {process.title}] {text}") for t, text in process.lines]
-        self.notes = list(dict.fromkeys(self.notes))
-        return super().dump()
-
-    def shut_down(self):
-        """Reports, too, what a confluent has refused without a word."""
-        found = []
-        for server in self.servers:
-            for process in server.log:
-                try:
-                    failed = process.title == "bridge" and not process.expected_exit and process.term() != 0
-                except AssertionError:
-                    failed = True
-                process.kill()
-                if failed or SANITIZER_REPORT.search(process.text) or re.search(self.COMPLAINT, process.text):
-                    found.append(f"{server} {process.title}: {process.text[-4000:]}")
-        return found + super().shut_down()
-
-
-class Cable:
-    """Agent.network() for an agent on a wire."""
-
-    def __init__(self, lab, agent):
-        self.lab, self.agent = lab, agent
-
-    def set(self, mode, _):
-        self.lab.cut_off(self.agent, down={"pass": False, "blackhole": True}[mode])
-
-
-class RealConfluents(StandInSite):
-    """For a site on a wire. `bmcs` has the BMCs by their nodes. Their consoles answer in upper case."""
-
-    # Confluent prints the exception of a call that it drops. Version 4 prints one about _write_appdata when it writes
-    # to a leader that has gone.
-    COMPLAINT = r"(?m)^(Exception|(Value|Key|Type|Index|Attribute)Error)\((?!.*_write_appdata).*\)$"
-
-    def __init__(self, **cluster):
-        if not shutil.which("ipmi_sim"):
-            missing("ipmi_sim is not installed")
-        super().__init__(**cluster)
-        self.outside = self.wire.host("nodes")
-        self.serial = Serial(self.outside.run(Serial.listen))
-        self.bmcs, self.confluents = {}, []
-
-    def server(self, title):
-        server = RealServer(self.agent(title, start=False, name=title), self.outside)
-        self.servers.append(server)
-        self.confluents.append(server.confluent)
-        server.system.run("sh", "-ec", BOOT_NETWORK)
-        return server
-
-    def standalone(self, title):
-        """A Confluent without an agent, which answers."""
-        home = os.path.join(self.folder, title)
-        self.confluents.append(Confluent(System(self.wire.host(title), f"{home}/system"), f"{home}/confluent"))
-        self.confluents[-1].start()
-        return self.confluents[-1].wait()
-
-    def bmc(self, node):
-        if node not in self.bmcs:
-            host = self.wire.host(f"{node}-bmc")
-            self.bmcs[node] = Bmc(host.enter, os.path.join(self.folder, host.name), host.ip,
-                                  f"{self.outside.ip}:{self.serial.port}")
-        return (*super().bmc(node), f"hardwaremanagement.manager={self.bmcs[node].address}",
-                f"secret.hardwaremanagementuser={BMC_USER}", f"secret.hardwaremanagementpassword={BMC_PASSWORD}")
-
-    def power(self):
-        return {node: bmc.power for node, bmc in self.bmcs.items()}
-
-    def identify(self, noderange):
-        for node in self.run("nodelist", noderange).split():
-            self.run(f"nodeattrib {node} id.uuid={node_uuid(node)} net.boot.ipv4_address={NODE_ADDRESS}")
-
-    def dump(self):
-        traces = [one.logs / "trace" for one in self.confluents]
-        return super().dump() + "".join(f"\n---- {one}\n{one.read_text()[-2000:]}" for one in traces if one.exists())
-
-    def shut_down(self):
-        for confluent in self.confluents:
-            confluent.kill()
-        return super().shut_down()
-
-    def end_agents(self):
-        found = super().end_agents()
-        for bmc in self.bmcs.values():
-            bmc.process.kill()
-        self.serial.listener.close()
-        for confluent in self.confluents:
-            confluent.system.close()
-        return found
-
-
-class RealSite(RealConfluents, Lab):
-    """With an external etcd."""
-
-    def __init__(self, etcds=1, **cluster):
-        super().__init__(etcds=etcds, **cluster)
-
-    def agent(self, title, start=True, **kwargs):
-        made = super().agent(title, start, **kwargs)
-        made.proxies = [Cable(self, made)]
-        return made
-
-
-Site = RealSite if CONFLUENT else StandInSite

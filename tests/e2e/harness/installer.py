@@ -34,7 +34,7 @@ def arm(site, noderange, *attributes, servers=None):
     if os.geteuid() != 0:
         missing("nodes connect from a port that only root may use")
     site.run(f"nodedefine {noderange} deployment.apiarmed=once deployment.pendingprofile=tiny", *attributes)
-    site.identify(noderange)
+    site.confluents.identify(noderange)
     site.serving(servers)
 
 

@@ -1,13 +1,8 @@
-"""A site that has configured no etcd: its members run their own.
-
-OwnSite has all its servers on this host, each with a loopback address of its own, so all of them use the default ports
-for etcd. OwnLab has each server, with its etcd, on a host of a wire (netns.py). Which etcd a server has installed is said
-by install(); a later call is an upgrade of its package.
+"""Servers with the built-in etcd. install() says which etcd a server has; a later call is an upgrade of its package.
 
 The supervisor and etcd outlive the agent (detached.py). The test reaches each etcd with the certificate that its server
 has, and on a wire by a way that no fault touches."""
 
-import contextlib
 import datetime
 import json
 import os
@@ -17,17 +12,12 @@ import time
 import types
 
 from . import detached
-from .agent import SANITIZER_REPORT, Agent
+from .agent import Agent
 from .etcd import etcd_binary
 from .etcdclient import EtcdClient
-from .netns import Wire, why_not
-from .ports import free_network, release
 from .required import missing
 from .wait import wait_until
 from .wal import cluster_of
-from .wirelab import AGENT_PORT
-from .world import World
-
 
 # What a server says while etcd starts or changes its members. The error asks for the same command again.
 NOT_READY = re.compile("does not answer yet|was started, but does not answer|run the same command again|"
@@ -54,6 +44,10 @@ class ServerEtcd:
     @property
     def name(self):
         return self.server.title
+
+    @property
+    def host(self):
+        return self.server.host
 
     @property
     def process(self):
@@ -94,7 +88,7 @@ class ServerEtcd:
 
     @property
     def log(self):
-        """What the supervisor wrote, with etcd's lines, as World.dump() wants it."""
+        """What the supervisor wrote, with etcd's lines, as Site.dump() wants it."""
         text = ""
         for name in ("log.old", "log"):
             try:
@@ -108,9 +102,8 @@ class ServerEtcd:
 class Server(Agent):
     """A server with its agent and, if the collective wants it, an etcd."""
 
-    def __init__(self, world, title, host=None, which="default", **kwargs):
+    def __init__(self, world, title, which="default", **kwargs):
         super().__init__(world, title, [], **kwargs)
-        self.host = host
         self.etcd = ServerEtcd(self)
         self.etcd_folder = os.path.join(self.home, "etcd")  # as the test finds it
         self.off_at = 0  # when it had lost its power last
@@ -161,7 +154,7 @@ class Server(Agent):
     # its commands
 
     def collective(self, *args, **kwargs):
-        """Repeated only while the site is set up (OwnSite.set_up); a test sees each failure that a user would."""
+        """Repeated only while the site is set up (Site.set_up); a test sees each failure that a user would."""
         kwargs.setdefault("timeout", COMMAND_TIMEOUT)
         if not self.world.setting_up:
             return super().collective(*args, **kwargs)
@@ -212,7 +205,7 @@ class Server(Agent):
 
 
 class OwnCluster:
-    """The etcd of all servers together, with what a World wants of an EtcdCluster."""
+    """The etcd of all servers together, with what a Site wants of an EtcdCluster."""
 
     tls, client_cert, auth, prefix = "", None, False, "/confluent/"
 
@@ -232,139 +225,6 @@ class OwnCluster:
     @property
     def client(self):
         return self.client_of([m.url for m in self.members if m.running and not m.process.stopped])
-
-    def shut_down(self):
-        """OwnSite.end_agents() has done it."""
-
-
-class OwnSite(World):
-    """installed: which etcd the servers have, by turns: "default" or "3.5". options: sections of options for all."""
-
-    def __init__(self, installed=("default",), env=(), **options):
-        self.setting_up = False
-        self.installed = installed
-        self.env = dict(env)  # of all agents
-        self.network = free_network()
-        super().__init__()
-        self.options = options
-        self.warden = detached.Warden(self.folder)
-
-    def make_cluster(self, etcds, **cluster):
-        return OwnCluster(self)
-
-    def agent(self, title, start=True, **kwargs):  # pylint: disable=arguments-differ
-        kwargs.setdefault("which", self.installed[len(self.agents) % len(self.installed)])
-        made = self.place(title, **kwargs)
-        made.env.update(self.env)
-        self.agents.append(made)
-        if start:
-            made.start()
-        return made
-
-    def place(self, title, **kwargs):
-        made = Server(self, title, **kwargs)
-        made.config["member"]["address"] = self.address(len(self.agents) + 1)
-        return made
-
-    def address(self, number):
-        return f"{self.network}.{number}"
-
-    @contextlib.contextmanager
-    def set_up(self):
-        """For commands that only build the site on which the test begins."""
-        self.setting_up = True
-        try:
-            yield
-        finally:
-            self.setting_up = False
-
-    def collective(self, size=3, **kwargs):
-        with self.set_up():
-            return super().collective(size, **kwargs)
-
-    def settled(self, members, deadline=120):
-        return super().settled(members, deadline)
-
-    # etcd as it is
-
-    def voters(self):
-        """What etcd says itself: ({titles of the voters}, {titles of the learners}). One that has not started has no
-        name yet; it counts as None."""
-        urls = {m.config["initial-advertise-peer-urls"]: m.name for m in self.cluster.members}
-        voters, learners = set(), set()
-        for member in self.etcd.call("/v3/cluster/member/list", {})["members"]:
-            title = urls.get(member["peerURLs"][0]) if member.get("name") else None
-            (learners if member.get("isLearner") else voters).add(title)
-        return voters, learners
-
-    def wait_voters(self, voters, learners=0, deadline=120):
-        """Waits until etcd has that many of each, and runs on their servers and on no others; the titles of the voters."""
-        def there():
-            seen = self.voters()
-            running = {m.name for m in self.cluster.members if m.running}
-            assert [len(s) for s in seen] == [voters, learners] and seen[0] | seen[1] == running, (seen, running)
-            assert all(m.status().get("leader", "0") != "0" for m in self.cluster.members if m.running)
-            return seen[0]
-        return wait_until(there, deadline, f"etcd to have {voters} voters and {learners} learners", every=0.1)
-
-    def grown(self, size=3, **kwargs):
-        """mgt1, mgt2, … in one collective, and etcd has grown with it."""
-        members = self.collective(size, **kwargs)
-        wanted = self.options.get("etcd", {}).get("voters", 3)
-        self.wait_voters(*table(size, wanted))
-        return members
-
-    @staticmethod
-    def saved(members):
-        """Waits until each member's copy on disk has what any of them knows now: a loss of power takes the last second of it."""
-        def there(member, revision):
-            return int(member.raw_show(True)["database"]["copy_revision"]) >= revision
-        newest = max(int(member.raw_show(True)["database"]["revision"]) for member in members)
-        for member in members:
-            wait_until(lambda m=member: there(m, newest), 30, f"the copy on the disk of {member.title}")
-
-    # the end of a test
-
-    def end_agents(self):
-        found = super().end_agents()
-        return found + [f"{one} of {one.folder} did not end" for one in detached.end(self.folder)]
-
-    def complaints(self):
-        return super().complaints() + [
-            f"{m.name}: a sanitizer or assertion spoke beside etcd:\n{m.log[0].text}"
-            for m in self.cluster.members if SANITIZER_REPORT.search(m.log[0].text)]
-
-    def shut_down(self):
-        try:
-            return super().shut_down()
-        finally:
-            self.warden.close()
-
-
-class OwnLab(OwnSite):
-    """Each server on a host of a wire. Nothing is said about its address: it is found out when joining."""
-
-    def __init__(self, seed=1, **kwargs):
-        reason = why_not()
-        if reason:
-            missing(reason)
-        self.wire = Wire(seed)
-        super().__init__(**kwargs)
-
-    def place(self, title, **kwargs):
-        made = Server(self, title, host=self.wire.host(title), **kwargs)
-        release(made.port)
-        made.port = AGENT_PORT
-        made.enter = made.host.enter
-        del made.config["member"]["address"], made.config["member"]["port"]
-        return made
-
-    def shut_down(self):
-        self.wire.heal()
-        try:
-            return super().shut_down()
-        finally:
-            self.wire.close()
 
 
 def table(servers, wanted=3):

@@ -6,6 +6,7 @@ import os
 import shutil
 
 from .etcd import etcd_binary, etcd_version
+from .wait import wait_until
 
 # etcd serves only versions that are in its tables. These rows are given up for the new ones.
 ROWS = {b"3.1.0": b"3.7.0", b"3.2.0": b"3.6.0", b"3.3.0": b"3.5.0"}
@@ -38,3 +39,19 @@ def wrapped(site, name, script):
     with open(os.open(os.path.join(folder, "etcd"), os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="utf-8") as f:
         f.write(f'#!/bin/sh\n{script}\nexec {etcd_binary()} "$@"\n')
     return folder
+
+
+def shows(server, *parts, deadline=40):
+    def there():
+        answer = server.collective("show")
+        assert all(part in answer.err for part in parts), answer
+        return answer.err
+    return wait_until(there, deadline, f"show on {server.title} to say {parts}")
+
+
+def runs(server, version, deadline=60):
+    wait_until(lambda: server.etcd.status()["version"] == version, deadline, f"etcd {version} on {server.title}")
+
+
+def archived(server):
+    return sorted(name for name in os.listdir(server.etcd_path()) if name.startswith("data-"))

@@ -17,7 +17,6 @@ from .etcd import Etcd
 from .etcdclient import b64
 from .ports import free_port
 from .required import missing
-from .world import World
 
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
@@ -163,10 +162,6 @@ def reopen_invitations(path):
 
 
 # ---- a site ----
-
-
-def recorded_world(**kwargs):
-    return World(make=RecordedEtcd, **kwargs)
 
 
 def use_released(agent, released=True, release="0.1.0"):

@@ -1,4 +1,4 @@
-"""Lets `collective hardware` work on a server of an OwnSite, without booting a machine.
+"""Lets `collective hardware` work on a server of a Site, without booting a machine.
 
 The command has fixed paths and calls systemctl. So it and the agent run in a mount namespace in which those paths lead
 into the server's folder, and systemctl is answered by the test: the agent is the server's, confluent is the stand-in,

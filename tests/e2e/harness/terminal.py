@@ -6,6 +6,8 @@ import select
 import termios
 import time
 
+from .agent import COMMAND
+
 
 def on_terminal(program, argv, env):
     """Its process, and the terminal."""
@@ -36,3 +38,14 @@ def read_until(fd, text, deadline=20):
         assert piece, f"{seen} came, not {text}"
         seen += piece
     return seen
+
+
+def at_terminal(member, *args):
+    return on_terminal(COMMAND, ["collective", "-s", member.socket, "restore", *args], dict(os.environ))
+
+
+def finish(pid, terminal, text):
+    shown = read_until(terminal, text)
+    status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+    os.close(terminal)
+    return status, b"Continue" in shown

@@ -15,6 +15,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 # pylint: disable=wrong-import-position
 from harness import released  # noqa: E402
 from harness.agent import run_command  # noqa: E402
+from harness.hosting import External  # noqa: E402
+from harness.site import Site  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 
 LONG = "long " * 500 + "end"
@@ -133,7 +135,7 @@ def catch_format_2(leader, agent):
 
 
 def collective():
-    world = released.recorded_world()
+    world = Site(etcd=External(make=released.RecordedEtcd), confluent=None)
     members = {}
     for name in released.MEMBERS:
         agent = released.use_released(world.agent(

@@ -20,8 +20,10 @@ sys.path.insert(0, os.path.dirname(HERE))
 
 import record  # noqa: E402 (needs the path)
 from harness import detached, released  # noqa: E402 (needs the path)
-from harness.released_site import RecordedSite, folders_of  # noqa: E402 (needs the path)
+from harness.networks import Recorded  # noqa: E402 (needs the path)
+from harness.released_site import folders_of, pack  # noqa: E402 (needs the path)
 from harness.services import CONFLUENT, DROP_IN, Services  # noqa: E402 (needs the path)
+from harness.site import Site  # noqa: E402 (needs the path)
 from harness.wait import wait_until  # noqa: E402 (needs the path)
 
 RELEASE, COMMIT = "0.2.0", "d44c2b48"
@@ -57,7 +59,7 @@ time_t time(time_t *ret)
 
 
 def make_site():
-    site = RecordedSite()
+    site = Site(network=Recorded(), confluent=None)
     library = site.env["LD_PRELOAD"] = os.path.join(site.folder, "slow_clock.so")
     subprocess.run(["cc", "-shared", "-fPIC", f"-DBEHIND={YEAR - SPARE}", "-o", library, "-xc", "-"],
                    input=SLOW_CLOCK, text=True, check=True)
@@ -71,7 +73,7 @@ def server(site, title, release):
 
 def save(site, release, name, content, **more):
     """Shuts the servers down, and writes the content with all their files."""
-    complaints = site.end_agents()
+    complaints = site.end_agents() + site.hosting.stop(site)
     assert not complaints and not detached.find(site.folder), complaints
     for member in site.agents:
         # logs and etcd's spare log file are no data
@@ -81,7 +83,7 @@ def save(site, release, name, content, **more):
         # the tests find the files as after a reboot, also on the machine that has recorded them
         lease = pathlib.Path(member.state_dir, "lease")
         lease.write_text(lease.read_text("ascii").replace(BOOT_ID, str(uuid.UUID(int=1))), "ascii")
-    disks = site.pack(**folders_of(*site.agents), **more)
+    disks = pack(site, **folders_of(*site.agents), **more)
     released.save(os.path.join(release, name), {**content, "disks": disks})
 
 

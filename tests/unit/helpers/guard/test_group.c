@@ -1,4 +1,4 @@
-/* Control groups in place of which there are folders with a list of processes. tests/e2e/test_guard.py has real ones. */
+/* Control groups in place of which there are folders with a list of processes. The end-to-end tests use real ones. */
 #include "config.h"
 #include "guard/group.h"
 

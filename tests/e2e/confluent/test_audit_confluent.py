@@ -1,0 +1,109 @@
+"""The trace of confluent's own writes, and what the agent leaves in confluent's audit log."""
+
+import copy
+import pathlib
+
+import pytest
+
+from harness.installer import STEPS, Installer, arm
+from harness.process import Process
+from harness.released import use_released
+from harness.wait import Timeout, wait_until
+
+pytestmark = [pytest.mark.confluent, pytest.mark.slow]
+SET = "_rpc_master_set_node_attributes"
+
+
+@pytest.fixture(scope="module", name="following")
+def make_following(shared_site, shared_etcd):
+    return shared_site(etcd=shared_etcd).start(2)
+
+
+def changes(server, *args):
+    return [line.removeprefix("changed: ") for line in server.agent.history(args=("--changes", *args))]
+
+
+def test_what_is_changed_through_confluent_is_not_by_root(following):
+    server = following.servers[1]
+    for action in ("create group", "create node", "set secrets", "rename node", "delete node", "create user"):
+        assert server.control("replay", action, {}) is None, action
+    found = changes(server, "w1,w2")
+    assert found[0].startswith("w1 by confluent on mgt2: defined, ") and "secret.hardwaremanagementpassword" in found[1]
+    assert found[2:] == ["w1 -> w2 by confluent on mgt2: renamed", "w2 by confluent on mgt2: removed"]
+    assert changes(server)[-1].startswith("user alice by confluent on mgt2: created, ")
+    assert "role=admin" in changes(server)[-1].lower()
+    assert server.agent.history("removed") == ["removed: 1 node (w2) was removed by confluent on mgt2"]
+    server.agent.process.wait_for_line("audit: delete /nodes/w2, asked by confluent", 5)
+    assert not any(secret in server.agent.text + str(changes(server)) for secret in ("Secret12345", "$6$", "pbkdf2"))
+
+
+def test_one_call_with_several_requests_is_one_entry(following):
+    server = following.servers[0]
+    following.run("nodedefine r1-u[1:3]")
+    following.serving()
+    assert server.control("write", "_rpc_master_del_nodes", None, ["r1-u1", "r1-u2", "r1-u3"]) is None
+    assert changes(server, "r1-u2")[1:] == ["r1-u[1:3] by confluent on mgt1: removed"]
+
+
+def test_the_reports_and_keys_of_a_node_are_left_out(following):
+    server = following.servers[0]
+    arm(following, "d1")
+    before = changes(server)
+    node = Installer("d1", server.state()["uuid"])
+    for step in STEPS:
+        assert node.step(step, server), step
+    assert following.stored("d1", "deployment.profile") == "tiny"
+    assert changes(server) == before and "/d1/attributes/current" not in server.agent.text
+    disarm = {"deployment.pendingprofile": "", "deployment.apiarmed": "", "deployment.state": "x"}
+    assert server.control("write", SET, None, {"d1": disarm}, False) is None
+    assert changes(server)[-1].startswith("d1 by confluent on mgt1: deployment.pendingprofile=, ")
+
+
+def test_a_bridge_of_release_0_3_0_is_recognised(following):
+    server = following.servers[1]
+    old = use_released(copy.copy(server.agent), release="0.3.0")
+    server.process("bridge").term()
+    server.processes["bridge"] = Process("bridge", [*old.enter, old.program, "-c", old.config_file, "--bridge"])
+    server.log.append(server.processes["bridge"])
+    wait_until(lambda: server.control("write", SET, None, {"n2": {"info.note": "old"}}, False) is None, 60,
+               "confluent to write through that bridge")
+    assert changes(server)[-1] == "n2 by confluent on mgt2: info.note"
+
+
+@pytest.mark.real_confluent
+def test_a_command_that_confluent_divides_by_node_is_one_entry(following):
+    server = following.servers[0]
+    following.run("nodedefine e1-e5 location.room=a")
+    following.serving()
+    server.ask("update", "/noderange/e1-e5/attributes/current", {"location.room": None, "location.row": "2"})
+    assert changes(server, "e1-e5")[1:] == ["e[1:5] by confluent on mgt1: location.room cleared, location.row"]
+
+
+@pytest.mark.real_confluent
+@pytest.mark.takes(60)
+def test_the_agent_adds_no_lines_to_the_audit_log_and_still_notices_a_hang(following):
+    server = following.servers[0]
+    audit = pathlib.Path(server.confluent.logs, "audit")
+
+    def lines(mark):
+        """Confluent writes its log with a delay, but in order."""
+        server.ask("retrieve", f"/{mark}")
+        wait_until(lambda: mark in audit.read_text(encoding="utf-8"), 60, "confluent to write its log")
+        return audit.read_text(encoding="utf-8").splitlines()
+
+    def silent():
+        return "has not answered for 15 s" in server.agent.text
+
+    before = len(lines("first"))
+    following.run("nodeattrib n1 info.note=quiet")
+    server.agent.collective("check")
+    # Three probes, and an inspection.
+    with pytest.raises(Timeout):
+        wait_until(silent, 16, "an alarm that has no reason")
+    assert lines("second")[before:-1] == []
+    server.processes["confluent"].stop()
+    try:
+        wait_until(silent, 40, "the agent to notice the hang")
+        wait_until(lambda: "mgt1 can't drive hardware" in server.agent.collective("status").out, 30, "the finding")
+    finally:
+        server.processes["confluent"].cont()

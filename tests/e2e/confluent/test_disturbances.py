@@ -1,0 +1,149 @@
+"""Faults in random order on a site as it is shipped, under two writers. No acknowledged write is lost, no confluent is
+ended, and afterwards each console is logged by exactly one member.
+
+FAULT_SEED chooses the order, the servers and the durations. The sequence does not depend on the machine's speed."""
+
+import os
+import random
+
+import pytest
+
+from harness import shipped
+from harness.agent import AGENT
+from harness.confluents import followers
+from harness.load import TIMEOUT, Refused, Writer
+from harness.released import use_released
+
+pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
+
+SEED = int(os.environ.get("FAULT_SEED", "1"))
+NODES = 50  # that are written to
+# Seconds. The lease is suspended after 3 and expires after 6. After a short pause, a fault hits a site that recovers.
+DURATIONS, PAUSES = (1, 3, 5, 8, 12), (0.5, 1, 3, 8)
+
+FAULTS = {
+    "all are cut off": lambda site, _: shipped.cut(site, *site.servers),
+    "{} is cut off": lambda site, server: shipped.cut(site, server),
+    "all etcds stall": lambda site, _: shipped.stalled("etcd", *site.servers),
+    "the etcd of {} stalls": lambda site, server: shipped.stalled("etcd", server),
+    "the agent of {} stalls": lambda site, server: shipped.stalled("agent", server),
+    "the agent of {} restarts": lambda site, server: shipped.terminated("agent", server),
+    "the bridge of {} is killed": lambda site, server: shipped.killed("bridge", server),
+    "the bridge of {} restarts": lambda site, server: shipped.terminated("bridge", server),
+    "the bridge of {} stalls": lambda site, server: shipped.stalled("bridge", server),
+    "the confluent of {} stalls": lambda site, server: shipped.stalled("confluent", server),
+    "{} has no power": lambda site, server: shipped.without_power(site, server),
+}
+
+
+def schedule(servers, seconds, pauses):
+    """Yields (fault, server, duration, pause) for that time. No fault comes again before all others have come."""
+    chance, deck = random.Random(SEED), []
+    while seconds > 0:
+        deck = deck or chance.sample(list(FAULTS), len(FAULTS))
+        duration, pause = chance.choice(DURATIONS), chance.choice(pauses)
+        yield deck.pop(), chance.choice(servers), duration, pause
+        seconds -= duration + pause
+
+
+def write_at_agent(server, node, attribute, value):
+    frames = server.agent.request("update", f"/nodes/{node}/attributes/current", {attribute: value}, TIMEOUT)
+    if any("error" in frame for frame in frames):
+        raise Refused(str(frames))
+
+
+def write_at_confluent(server, node, attribute, value):
+    if server.confluent:
+        frames = server.confluent.ask("update", f"/nodes/{node}/attributes/current", {attribute: value}, TIMEOUT)
+        refusal = [frame for frame in frames if "error" in frame]
+    else:
+        refusal = server.control("write", "_rpc_master_set_node_attributes", None, {node: {attribute: value}}, False,
+                                 timeout=TIMEOUT)
+    if refusal:
+        raise Refused(str(refusal))
+
+
+class AttributeWriter(Writer):
+    """Writes at the servers by turns. No write replaces another, so each one can be found at the end."""
+
+    def __init__(self, servers, title, write):
+        self.title = title
+        super().__init__(lambda number: write(servers[number % len(servers)], *self.change(number)))
+
+    def change(self, number):
+        return f"w{number % NODES + 1}", f"custom.{self.title}{number // NODES}", f"write{number}"
+
+    def acknowledged(self):
+        return [self.change(number) for number in self.kept]
+
+
+def has_all(server, changes):
+    at_agent = {}
+    for frame in server.agent.request("retrieve", f"/noderange/w1-w{NODES}/attributes/current"):
+        for node, attributes in frame.get("databynode", {}).items():
+            at_agent.setdefault(node, {}).update(attributes)
+    for place, nodes in (("agent", at_agent), ("confluent", server.state()["nodes"])):
+        lost = [(node, attribute) for node, attribute, value in changes
+                if nodes.get(node, {}).get(attribute, {}).get("value") != value]
+        assert not lost, f"the {place} of {server} lacks {len(lost)} of {len(changes)} writes, such as {lost[:5]}"
+    return True
+
+
+def writing_works(site, writers):
+    """Waits until each server has acknowledged a further write of each writer."""
+    size = len(site.servers)
+    for writer in writers:
+        def everywhere(writer=writer, before=frozenset(writer.kept)):
+            assert len({number % size for number in set(writer.kept) - before}) == size, writer.last_error
+            return True
+        shipped.wait(site, everywhere, f"each {writer.title} to take writes")
+
+
+def disturb(site, seconds, pauses=PAUSES):
+    site.run(f"nodedefine w1-w{NODES}")
+    writers = [AttributeWriter(site.servers, "agent", write_at_agent),
+               AttributeWriter(site.servers, "confluent", write_at_confluent)]
+    try:
+        writing_works(site, writers)
+        for fault, server, duration, pause in schedule(site.servers, seconds, pauses):
+            site.note(f"FAULT: {fault.format(server)} for {duration} s")
+            with FAULTS[fault](site, server):
+                shipped.supervise(site, duration)
+            shipped.supervise(site, pause)
+        shipped.heal(site)
+        writing_works(site, writers)
+    finally:
+        for writer in writers:
+            writer.close()
+        # The report of a failure has only the end of the logs.
+        for when, text in site.notes:
+            if text.startswith("FAULT"):
+                print(f"{when - site.began:9.3f} {text}")
+    changes = [change for writer in writers for change in writer.acknowledged()]
+    site.seen(f"seed {SEED}: " + ", ".join(f"{len(one.kept)} writes at the {one.title}s" for one in writers))
+    shipped.wait(site, lambda: all(has_all(server, changes) for server in site.servers), "all acknowledged writes")
+    shipped.wait_for_consoles(site)
+    # Release 0.4.0 kills its confluent when it loses its lease.
+    ended = [f"{server}: {text}" for server, text in shipped.ended_confluents(site)
+             if server.helper_program == AGENT]
+    assert not ended, f"healthy confluents were ended: {ended}"
+
+
+@pytest.mark.essential
+@pytest.mark.takes(90)
+def test_a_minute_of_faults_costs_no_write_no_confluent_and_no_console(new_site):
+    disturb(shipped.start(new_site), 60, PAUSES[:2])
+
+
+@pytest.mark.takes(660)
+def test_ten_minutes_of_faults_cost_no_write_no_confluent_and_no_console(new_site):
+    disturb(shipped.start(new_site), 600)
+
+
+@pytest.mark.takes(240)
+def test_faults_beside_a_member_of_a_former_release_cost_only_its_own_confluent(new_site):
+    def downgrade(server):
+        if server.title == "mgt2":
+            server.helper_program = use_released(server.agent, release="0.4.0").program
+
+    disturb(shipped.start(new_site, confluent=followers(downgrade)), 180)

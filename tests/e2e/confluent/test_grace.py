@@ -1,0 +1,130 @@
+"""What a member without a lease does with the consoles of its confluent, on a site as it is shipped."""
+
+import pytest
+
+from harness import released, shipped
+from harness.findings import wait_finding, wait_no_finding
+from harness.following import DEADLINE
+from harness.guard import boottime
+from harness.wait import holds_for, wait_until
+
+pytestmark = [pytest.mark.confluent, pytest.mark.essential, pytest.mark.needs("root")]
+
+GRACE = 10
+
+
+@pytest.fixture(scope="module", name="shared")
+def make_shared(shared_site):
+    return shipped.start(shared_site, hardware={"grace": GRACE}, failover={"hold_down": 0, "start_delay": 0})
+
+
+@pytest.fixture(name="site")
+def make_site(shared):
+    """mgt2 has the console of n2. No test may cost a confluent."""
+    shared.serving()
+    for number in (1, 2, 3):
+        shared.run(f"nodeattrib n{number} collective.manager=mgt{number}")
+    shipped.wait_for_consoles(shared)
+    yield shared
+    shipped.heal(shared)
+    shipped.wait_for_consoles(shared)
+    assert not shipped.ended_confluents(shared)
+
+
+def reaches(server, state):
+    wait_until(lambda: server.agent.machines()["permit"]["state"] == state, DEADLINE, f"{server} to be {state}")
+
+
+def has_console(server):
+    return "n2" in server.state()["consoles"]
+
+
+def guard_deadline(server):
+    with open(server.agent.config["hardware"]["guard"] + ".deadline", encoding="ascii") as f:
+        return int(f.read().split()[1]) / 1e6
+
+
+@pytest.mark.takes(30)
+def test_consoles_stay_while_nobody_has_quorum_also_over_a_restart_of_the_agent(site):
+    server = site.servers[1]
+    with shipped.stalled("etcd", *site.servers):
+        reaches(server, "holding")
+        with shipped.terminated("agent", server):
+            assert has_console(server)
+        holds_for(lambda: has_console(server), GRACE + 2, "the console is open")
+        reaches(server, "holding")
+        assert server.state()["members"].keys() >= {"mgt1", "mgt2", "mgt3"}
+        assert not server.control("offer", "probe")
+
+
+@pytest.mark.takes(30)
+def test_a_member_that_is_cut_off_keeps_its_consoles_during_a_pause_and_resume_names_it(site):
+    first, server, _ = site.servers
+    assert server.agent.collective("pause").rc == 0
+    with shipped.cut(site, server):
+        reaches(server, "holding")
+        holds_for(lambda: has_console(server), GRACE + 2, "the console is open")
+        wait_until(lambda: first.agent.raw_show()["offline"] == ["mgt2"], DEADLINE, "mgt2 to be offline")
+        answer = first.agent.collective("resume")
+        assert answer.out == "Automatic moves are resumed\n" and "mgt2 is offline" in answer.err, answer
+
+
+@pytest.mark.takes(25)
+def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
+    server = site.servers[1]
+    began = boottime()
+    with shipped.cut(site, server):
+        server.has_consoles()
+        assert boottime() - began > GRACE
+        reaches(server, "closed")
+        wait_until(lambda: guard_deadline(server) == 0, DEADLINE, "the guard to be disarmed")
+        assert "suspended" in server.value("n2", "console.method")
+        assert server.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
+
+
+@pytest.mark.takes(25)
+def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_hangs(site):
+    server = site.servers[1]
+    with shipped.stalled("agent", server):
+        assert guard_deadline(server) > boottime()
+        server.has_consoles()
+        wait_until(lambda: guard_deadline(server) == 0, DEADLINE, "the guard to be disarmed")
+
+
+@pytest.mark.takes(25)
+def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site):
+    server = site.servers[1]
+    with shipped.terminated("bridge", server):
+        server.helper_program = released.require("0.4.0")[0]
+        # That release refuses the option, and the agent has read it already.
+        del server.agent.config["hardware"]["grace"]
+        server.agent.write_config()
+    server.agent.config["hardware"]["grace"] = GRACE
+    try:
+        wait_finding(server.agent, "bridge_outdated")
+        site.serving()
+        shipped.wait_for_consoles(site)
+        with shipped.stalled("etcd", *site.servers):
+            reaches(server, "holding")
+            holds_for(lambda: has_console(server), site.ttl, "the console is open")
+            assert not server.control("offer", "probe")
+    finally:
+        with shipped.terminated("bridge", server):
+            server.helper_program = server.agent.program
+    wait_no_finding(server.agent, "bridge_outdated")
+
+
+@pytest.mark.takes(20)
+def test_history_says_why_a_confluent_that_hung_during_a_deployment_was_killed(site):
+    server = site.servers[1]
+    server.agent.run("nodeattrib probe deployment.apiarmed=once")
+    wait_until(lambda: guard_deadline(server) < boottime() + site.ttl + GRACE, DEADLINE, "the earlier deadline")
+    hung = server.process("confluent")
+    hung.expected_exit = True
+    hung.stop()
+    with shipped.stalled("agent", server):
+        wait_until(lambda: not hung.running, DEADLINE, "the guard to kill confluent")
+    server.start("confluent")
+    entry = "mgt2 killed its confluent: this member's lease was not renewed in time"
+    wait_until(lambda: entry in server.agent.collective("history").out, DEADLINE, "the entry of history")
+    server.agent.run("nodeattrib probe -c deployment.apiarmed")

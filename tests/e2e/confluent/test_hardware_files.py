@@ -1,0 +1,112 @@
+"""A file for each node, as with `nodefirmware n1-n150 update '/fw/{node}.bin'`."""
+
+import contextlib
+import hashlib
+import resource
+import tempfile
+
+import pytest
+
+from harness.hardware import managed, states, with_programs
+from harness.hosting import External
+from harness.wait import wait_until
+
+NODES = [f"n{i}" for i in range(1, 151)]
+OF_MGT2 = NODES[50:100]
+
+
+@pytest.fixture(name="servers", scope="module")
+def make_servers(shared_site):
+    world = shared_site(etcd=External(), confluent=None)
+    members = with_programs(world, "--any")
+    managed(members, len(NODES))
+    yield members
+    for program in world.hardware.values():
+        program.process.kill()
+
+
+@contextlib.contextmanager
+def stopped(process):
+    process.stop()
+    try:
+        yield
+    finally:
+        process.cont()
+
+
+def pass_files(session, nodes):
+    for node in nodes:
+        with tempfile.TemporaryFile() as f:
+            f.write(node.encode())
+            f.seek(0)
+            session.send_descriptor({"filename": f"/fw/{node}.bin", "mode": "rb"}, f.fileno())
+
+
+def update(session, nodes):
+    session.send({"operation": "create", "path": f"/noderange/{','.join(nodes)}/inventory/firmware/updates/active",
+                  "parameters": {"filename": "/fw/{node}.bin"}})
+
+
+def updated(nodes):
+    return {node: {"created": hashlib.sha256(node.encode()).hexdigest()} for node in nodes}
+
+
+def test_each_node_gets_its_own_file(servers):
+    with servers[0].session(timeout=60) as session:
+        with stopped(servers[0].process):  # so that the agent finds many descriptors at once
+            pass_files(session, NODES[:30])
+        pass_files(session, NODES[30:])
+        update(session, NODES)
+        assert states(session.answer()) == updated(NODES)
+
+
+def test_commands_that_run_together_wait_for_their_turn(servers):
+    with contextlib.ExitStack() as stack:
+        sessions = [stack.enter_context(servers[0].session(timeout=60)) for _ in range(5)]
+        for session in sessions:
+            pass_files(session, OF_MGT2)
+        for session in sessions:
+            update(session, OF_MGT2)
+        for session in sessions:
+            assert states(session.answer()) == updated(OF_MGT2)
+
+
+def test_a_file_that_can_not_be_read_fails_only_its_node(servers):
+    with servers[0].session(timeout=60) as session, open("/dev/zero", "rb") as f:
+        pass_files(session, OF_MGT2)
+        session.send_descriptor({"filename": "/fw/n51.bin", "mode": "rb"}, f.fileno())
+        update(session, OF_MGT2)
+        found = states(session.answer())
+    assert found.pop("n51")["error"] == "/fw/n51.bin is not a regular file"
+    assert found == updated(OF_MGT2[1:])
+
+
+def test_beyond_the_limit_of_files_each_node_without_one_has_an_error(servers):
+    pid = servers[0].process.pid
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (290, limits[1]))
+    try:
+        with servers[0].session(timeout=60) as session:
+            pass_files(session, NODES)
+            update(session, NODES[:7])
+            found = states(session.answer())
+    finally:
+        resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+    for node in NODES[:5]:
+        assert f"{node}.bin was not sent, because collectived keeps at most 145 files" in found.pop(node)["error"]
+    assert found == updated(NODES[5:7])
+
+
+def test_a_request_takes_few_streams_and_names_all_nodes_of_a_lost_manager(servers):
+    def streams():
+        return servers[0].raw_show(True)["channel"]["streams"]
+    program = servers[0].world.hardware["mgt2"]
+    with servers[0].session(timeout=60) as session:
+        pass_files(session, OF_MGT2)
+        program.process.stop()
+        update(session, OF_MGT2)
+        wait_until(lambda: streams() == 8, 10, "the request to have 8 streams")
+        program.process.kill()
+        found = states(session.answer())
+    program.start()
+    assert {node for node, about in found.items() if "mgt2" in about["error"]} == set(OF_MGT2)

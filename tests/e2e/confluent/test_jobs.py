@@ -1,0 +1,227 @@
+"""Drain, rebalance and --can-stop respect the jobs that run in confluent, and the drains of administrators."""
+
+import concurrent.futures
+import contextlib
+import http.server
+import json
+import re
+import ssl
+import threading
+
+import pytest
+
+from harness import released
+from harness.confluent import at_debug_socket
+from harness.following import make_certificate
+from harness.hardware import managed, with_programs
+from harness.paths import TOP
+from harness.standin import FIRMWARE, IMPORTS, MEDIA, SUPPORT
+from harness.wait import wait_until
+
+
+def ok(member, *words):
+    answer = member.collective(*words, timeout=200)
+    assert answer.rc == 0, answer
+    return answer.out + answer.err
+
+
+def refused(member, *words):
+    answer = member.collective(*words)
+    assert answer.rc == 1, answer
+    return answer.out + answer.err
+
+
+@pytest.fixture(name="members")
+def make_members(world):
+    """mgt2 manages n101 to n200."""
+    members = with_programs(world, "--any")
+    managed(members, 300)
+    wait_until(lambda: all(row["confluent"] for row in members[0].ask("status")["members"]), 60, "the programs")
+    for name in ("mgt2", "mgt3"):
+        wait_until(lambda name=name: ok(members[0], "status", "--can-stop", name, "--force"), 30, "all to be ready")
+    yield members
+    for program in world.hardware.values():
+        program.process.kill()
+
+
+@pytest.mark.takes(15)
+def test_running_jobs_are_named_and_waited_for(world, members):
+    mgt1, program = members[0], world.hardware["mgt2"]
+    for phase in ("complete", "error", "pending"):
+        program.job(FIRMWARE, "n150", phase, phase)
+    for kind, node, title in ((FIRMWARE, "n150", "firmware update of n150"), (MEDIA, "n101", "media upload of n101"),
+                              (SUPPORT, "n200", "support data download of n200"),
+                              (IMPORTS, "", "osdeploy import of one")):
+        ok(mgt1, "status", "--can-stop", "mgt2")
+        program.job(kind, node, "one", "upload")
+        for member in members[:2]:
+            for words in (["status", "--can-stop"], ["drain"], ["drain", "--stop"]):
+                assert f"confluent on mgt2 is busy: {title} (upload, 28%) (wait, or use --force)\n" in refused(
+                    member, *words, "mgt2")
+        ok(mgt1, "status", "--can-stop", "mgt3")
+        ok(mgt1, "status", "--can-stop", "mgt2", "--force")
+        program.job(kind, node, "one", "complete")
+
+    program.job(FIRMWARE, "n150", "two", "apply")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        asked = pool.submit(ok, mgt1, "drain", "mgt2", "--stop", "--timeout", "1m")
+        wait_until(lambda: program.asked().count(("retrieve", f"/nodes/n150/{FIRMWARE}/two")) > 1, 60, "two attempts")
+        assert not world.etcd.list(world.key("drains/"))
+        program.job(FIRMWARE, "n150", "two", "complete")
+        assert "100 nodes moved" in asked.result()
+    ok(mgt1, "undrain", "mgt2")
+
+    world.hardware["mgt3"].job(IMPORTS, "", "one", "copying")
+    assert "busy" not in ok(mgt1, "rebalance", "--dry-run")
+    for number in range(201, 301):
+        world.hardware["mgt3"].job(FIRMWARE, f"n{number}", "1", "upload")
+    assert "Warning: confluent on mgt3 is busy" in ok(mgt1, "rebalance", "--dry-run")
+    said = refused(mgt1, "rebalance")
+    assert said.count("firmware update of") == 5 and ", and more" in said and "->" not in said
+    assert "100 nodes moved" in ok(mgt1, "rebalance", "--force")
+    assert "100 nodes moved" in ok(mgt1, "drain", "mgt3", "--force")
+    refused(mgt1, "drain", "mgt3", "--stop")
+    ok(mgt1, "drain", "mgt3", "--stop", "--force")
+
+
+@pytest.mark.takes(20)
+def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(world, members):
+    program = world.hardware["mgt2"]
+    program.job(MEDIA, "n120", "1", None)
+    assert "mgt2 may be busy, its jobs can't be listed: Unexpected error" in refused(members[0], "drain", "mgt2")
+    program.process.kill()
+    wait_until(lambda: not members[0].ask("status")["members"][1]["confluent"], 60, "the status to know")
+    assert "mgt2 is drained" in ok(members[0], "drain", "mgt2")
+
+
+@pytest.mark.takes(15)
+def test_the_jobs_of_an_older_member_count(world, members):
+    mgt1, mgt2, _ = members
+    ok(mgt1, "pause")
+    mgt2.term()
+    released.use_released(mgt2, release="0.4.0").start()
+    world.settled(members)
+    ok(mgt1, "resume")
+    world.hardware["mgt2"].job(FIRMWARE, "n150", "1", "upload")
+    assert "firmware update of n150" in refused(mgt1, "drain", "mgt2")
+    ok(mgt1, "drain", "mgt2", "--force", "--reason", "bad DIMM")
+    ok(mgt1, "drain", "mgt2", "--stop", "--timeout", "1m")
+    wait_until(lambda: "holds stop" in ok(mgt2, "status"), 30, "the older member to see the stop")
+    assert "bad DIMM" in ok(mgt1, "undrain", "mgt2")
+
+
+@pytest.mark.takes(5)
+def test_a_drain_outlasts_a_stop(world):
+    mgt1, _ = world.collective(2)
+    drain = "drain", "mgt2", "--reason", "bad DIMM"
+    stop = "drain", "mgt2", "--stop", "--timeout", "1m", "--reason", "reboot"
+    drained = r"mgt2 is being drained \(by root on mgt1 at \S+ \S+ UTC: bad DIMM\)"
+
+    def finding():
+        return "".join(row["text"] for row in mgt1.ask("status")["findings"] if row["id"] == "draining")
+
+    for orders, option in (([drain, stop, stop], []), ([stop, (*drain, "--if-needed"), stop], ["--stop"])):
+        for order in orders:
+            ok(mgt1, *order)
+        both = re.fullmatch(rf"({drained}), and has held a stop since .* \(by root on mgt1: reboot\)", finding())
+        assert both, finding()
+        assert json.loads(mgt1.collective("show", "--json").out)["drains"][0]["drained"]
+        assert re.match("mgt2 holds no stop any more, but stays drained .*DIMM", ok(mgt1, "undrain", "mgt2", *option))
+        assert refused(mgt1, "undrain", "mgt2", "--stop") == "mgt2 is not holding a stop\n"
+        ok(mgt1, "undrain", "mgt2", "--stop", "--if-needed")
+        assert finding() == both[1]
+        assert json.loads(world.etcd.get(world.key("drains/mgt2")).value).keys() == {"by", "actor", "at", "reason"}
+        ok(mgt1, "undrain", "mgt2")
+        assert not finding()
+    ok(mgt1, *stop)
+    ok(mgt1, "undrain", "mgt2", "--stop")
+    assert not finding()
+
+
+class StalledBmc(http.server.BaseHTTPRequestHandler):
+    """It lets confluent log in. The requests of a job get no answer, and fail when `server.released` is set."""
+
+    LINK = {"@odata.id": "/redfish/v1/1"}
+    BODY = json.dumps({"Systems": LINK, "Managers": LINK, "Members": [LINK], "Links": {"ManagedBy": [LINK]},
+                       "UpdateService": {"@odata.id": "/redfish/v1/UpdateService"}, "UUID": "0",
+                       "Oem": {"Lenovo": {"FrontPanelUSB": {}}}}).encode()
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if "UpdateService" in self.path or not self.path.startswith("/redfish"):
+            self.server.released.wait()
+            self.send_error(500)
+            return
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("X-Auth-Token", "x")
+        self.send_header("Content-Length", str(len(self.BODY)))
+        self.end_headers()
+        self.wfile.write(self.BODY)
+
+    do_POST = do_GET
+
+
+@contextlib.contextmanager
+def stalled_bmc(host, folder):
+    make_certificate(folder)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(folder / "srvcert.pem", folder / "privkey.pem")
+    with host.run(lambda: http.server.ThreadingHTTPServer((host.ip, 443), StalledBmc)) as bmc:
+        bmc.socket = tls.wrap_socket(bmc.socket, server_side=True, do_handshake_on_connect=False)
+        bmc.released = threading.Event()
+        threading.Thread(target=bmc.serve_forever, daemon=True).start()
+        try:
+            yield
+        finally:
+            bmc.released.set()
+            bmc.shutdown()
+
+
+# Makes an image that confluent recognizes, and lets its process for imports wait as long as /root/hold exists.
+PREPARE_IMPORT = """
+import libarchive, os, pathlib, site
+os.chdir("/root")
+for name in ("hold", "rocky-release-9.4-1.x86_64.rpm"):
+    pathlib.Path(name).write_text("x")
+with libarchive.file_writer("/opt/image.iso", "iso9660") as image:
+    image.add_files(name)
+os.makedirs(site.USER_SITE)
+pathlib.Path(site.USER_SITE, "usercustomize.py").write_text('''
+import os, sys, time
+while "osimage" in sys.argv[0] and os.path.exists("/root/hold"):
+    time.sleep(0.1)
+''')
+"""
+
+
+@pytest.mark.takes(40)
+@pytest.mark.real_confluent
+def test_the_jobs_of_the_real_confluent(new_site, each_etcd, tmp_path):
+    site = new_site(etcd=each_etcd).start(2)
+    mgt1, mgt2 = site.servers
+    on_mgt2 = "collective.manager=mgt2", "collective.managercandidates=mgt1,mgt2"
+    site.run("nodedefine bare1-bare1000", *on_mgt2)
+    site.run("nodedefine r1-r100 hardwaremanagement.method=redfish", *on_mgt2, "secret.hardwaremanagementuser=a",
+             "secret.hardwaremanagementpassword=b")
+    site.run(f"nodeattrib r1,r50,r100 hardwaremanagement.manager={site.confluents.outside.ip}")
+    site.serving()
+    old_pyghmi = (TOP / "tests/bench/old_pyghmi.py").read_text()
+    at_debug_socket(mgt2.confluent.home, f"exec({old_pyghmi!r}, {{}})\n")
+    mgt2.system.run("python3", "-c", PREPARE_IMPORT)
+    mgt2.confluent.run("mkdir", "-p", "/var/lib/confluent/public")
+    wait_until(lambda: ok(mgt1.agent, "status", "--can-stop", "mgt2"), 90, "confluent to finish with the new nodes")
+
+    with stalled_bmc(site.confluents.outside, tmp_path):
+        for path, file in ((f"/nodes/r1/{FIRMWARE}", "/opt/image.iso"), (f"/nodes/r50/{MEDIA}/", "/opt/image.iso"),
+                           (f"/nodes/r100/{SUPPORT}", "/opt"), (f"/{IMPORTS}/", "/opt/image.iso")):
+            (frame,) = mgt2.ask("create", path, {"filename": file})
+            assert "error" not in frame, path
+        for server in site.servers:
+            for words in (["status", "--can-stop"], ["drain"], ["drain", "--stop"]):
+                assert re.search("busy: osdeploy import of rocky-9.4-x86_64 .*firmware update of r1 .*media upload of "
+                                 "r50 .*support data download of r100 ", refused(server.agent, *words, "mgt2"))
+            assert "firmware update of r1 " in refused(server.agent, "rebalance")
+    mgt2.system.path("/root/hold").unlink()
+    # Nobody deletes the jobs, so confluent still lists them.
+    assert "1101 nodes moved" in ok(mgt1.agent, "drain", "mgt2", "--stop", "--timeout", "1m")

@@ -1,0 +1,125 @@
+"""The first screen of the README is typed as it is written, and the manual's snippets of configuration are put into the
+packaged file."""
+
+import glob
+import re
+import subprocess
+
+import pytest
+
+from harness import confluent_machine
+from harness.agent import AGENT
+from harness.confluent import BMC_PASSWORD
+from harness.following import make_certificate
+from harness.installer import together
+from harness.manual import literals, read_page
+from harness.paths import TOP
+from harness.typist import Room
+from harness.wait import wait_until
+
+
+def first_screen():
+    """The commands before the power failure as (server, command), the command after it, and what that prints."""
+    lines = literals(read_page("README.md"), "Three servers")
+    failure = lines.index("(mgt3 loses power)")
+    typed = [*lines[:failure], lines[failure + 1]]
+    *before, after = [re.fullmatch(r"\[root@(\w+)\]# (.*)", line).groups() for line in typed]
+    return before, after, lines[failure + 2:]
+
+
+def screen(lines, confluent):
+    """The words of a status without addresses, times and versions. Only a site with confluent has that column."""
+    text = re.sub(r"since \d\d:\d\d|(?<=offline) \d+ (?:s|min)|\d+(?:\.\d+){2,3}\S*", "", "\n".join(lines))
+    return [word for word in text.split() if confluent or word not in ("CONFLUENT", "-")]
+
+
+def wait_for_screen(ask, wanted, confluent):
+    def is_shown():
+        out = ask()
+        assert screen(out.splitlines(), confluent) == screen(wanted, confluent), out
+        return True
+    wait_until(is_shown, 60, "the status that the README shows", every=0.5)
+
+
+@pytest.mark.takes(20)
+@pytest.mark.essential
+@pytest.mark.usefixtures("short_leases")
+def test_the_readme_works_as_typed_without_confluent(new_site, tmp_path):
+    site = new_site(confluent=None)
+    room = Room(site, tmp_path, [site.agent(name, name=name) for name in ("mgt1", "mgt2", "mgt3")])
+    before, after, wanted = first_screen()
+    for server, command in before:
+        if not command.startswith(("collective hardware enable", "nodepower")):
+            room.shell(command, server)
+    assert sorted(site.managers().values()) == sorted(2 * list(room.servers))
+    room.lose("mgt3")
+    wait_for_screen(lambda: room.shell(after[1], after[0]), wanted, confluent=False)
+
+
+@pytest.fixture(name="machines")
+def make_machines():
+    room = confluent_machine.Room()
+    try:
+        room.boot()
+        yield room
+    finally:
+        print("".join(server.dump() for server in room.servers.values()))
+        room.close()
+
+
+@pytest.mark.real_confluent
+@pytest.mark.takes(90)
+def test_the_readme_works_as_typed_with_confluent(machines):
+    hosts = "".join(f"{machines.bmc()} n{number}-bmc\n" for number in range(1, 7))
+
+    def install(server):
+        server.run("sh", "-c", "cat >>/etc/hosts", stdin=hosts)
+        server.type("systemctl enable --now confluent")
+        wait_until(lambda: server.request("retrieve", "/version"), 120, "confluent to answer", every=0.5)
+        server.install_agent()
+    together(install, machines.servers.values())
+    before, after, wanted = first_screen()
+    for server, command in before:
+        out = machines.servers[server].type(command.replace("bmcpass=secret", f"bmcpass={BMC_PASSWORD}"))
+        print(f"[root@{server}]# {command}\n{out}")
+    assert sorted(re.findall(r"^(n\d): .*on$", out, re.MULTILINE)) == [f"n{number}" for number in range(1, 7)]
+    machines.servers["mgt3"].kill()
+    wait_for_screen(lambda: machines.servers[after[0]].type(after[1]), wanted, confluent=True)
+
+
+def snippets():
+    """(page, the paragraph before it, snippet) for each block of the manual that sets options of collective.conf."""
+    patterns = "README.md", "docs/*.md", "docs/*/*.md", "docs/man/*"
+    for page in sorted(page for pattern in patterns for page in glob.glob(pattern, root_dir=TOP)):
+        if page.endswith(".md"):
+            blocks = re.findall(r"((?:^.+\n)+)\n((?:^ {4}.*\n)+)", read_page(page), re.MULTILINE)
+        else:
+            blocks = re.findall(r"^\.(?:Pp|Sh \w+)\n((?:(?!\.Pp|\.Sh|\.Bd).*\n)*)\.Bd -literal.*\n((?:(?!\.Ed).*\n)+)",
+                                read_page(page), re.MULTILINE)
+        yield from ((page, text, block) for text, block in blocks if re.search(r"\b[a-z_]+ = [^;\n]+;", block))
+
+
+def test_each_snippet_of_configuration_works_in_the_packaged_file(tmp_path):
+    packaged = read_page("etc/collective.conf.in").replace("@sysconfdir@", "/etc").replace("@localstatedir@", "/var")
+    make_certificate(tmp_path)
+    (tmp_path / "srvcert.pem").rename(tmp_path / "etcd-ca.pem")
+    for name in ("etcd-password", "etcd-password2"):
+        (tmp_path / name).write_text("secret\n")
+        (tmp_path / name).chmod(0o600)
+    for name in ("etc", "lib", "etcd"):
+        (tmp_path / name).mkdir(0o700)
+    found = list(snippets())
+    assert len(found) >= 11, found
+    for page, text, snippet in found:
+        if "The whole file" in text:
+            conf = snippet.replace("/srv/mgt2/", f"{tmp_path}/")
+        else:
+            sections = re.findall(r"section\s+(?:`|\.Ic )(\w+)", text)
+            assert sections, f"{page} does not say into which section this goes: {snippet}"
+            start = f"\n{sections[-1]}:\n{{\n"
+            assert start in packaged, (page, sections)
+            conf = packaged.replace(start, start + snippet)
+        (tmp_path / "collective.conf").write_text(conf.replace("/etc/confluent/", f"{tmp_path}/"))
+        done = subprocess.run([AGENT, "-c", tmp_path / "collective.conf", "-t"], capture_output=True, text=True,
+                              check=False)
+        assert done.returncode == 0 and "no problems" in done.stdout + done.stderr, (page, snippet, done)

@@ -1,0 +1,205 @@
+"""etc/playbook.yml, run by Ansible over SSH on three booted machines, which install the package and really reboot.
+Confluent is the stand-in of test_enable_following.py."""
+
+import glob
+import json
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from harness.booted_trio import make_servers  # noqa: F401 (a fixture)
+from harness.installer import together
+from harness.machine import RELEASE, of_the_release, package
+from harness.paths import TOP
+from harness.process import Process
+from harness.required import missing
+from harness.standin_machine import HOME, Server, make_follower
+from harness.wait import wait_until
+
+pytestmark = pytest.mark.slow
+
+ETC = os.path.join(TOP, "etc")
+NAMES = ["mgt1", "mgt2", "mgt3"]
+NODE = {"collective.managercandidates": {"value": ",".join(NAMES)}}
+CONFIGURATION = """[defaults]
+inventory = {folder}/inventory
+private_key_file = {folder}/key
+interpreter_python = /usr/bin/python3
+[ssh_connection]
+pipelining = true
+ssh_args = -F /dev/null -o ControlMaster=auto -o ControlPersist=20s -o ServerAliveInterval=5
+    -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile={folder}/known_hosts
+"""
+
+
+class Controller:
+    """A further host of the servers' network, which runs Ansible."""
+
+    def __init__(self, servers):
+        if not shutil.which("ansible-playbook"):
+            missing("ansible-core is not installed")
+        self.servers, self.folder = servers, servers.folder
+        self.host = servers.wire.host("admin")
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{self.folder}/key"], check=True)
+        hosts = "".join(f"{name} ansible_host={servers.hosts[name].ip}\n" for name in NAMES)
+        for name, text in ("inventory", "[collective]\n" + hosts), ("ansible.cfg", CONFIGURATION):
+            with open(f"{self.folder}/{name}", "w", encoding="utf-8") as f:
+                f.write(text.format(folder=self.folder))
+
+    def start_ssh(self, name):
+        server = self.servers.machines[name].wait()
+        with open(f"{self.folder}/key.pub", encoding="utf-8") as f:
+            server.write("/etc/ssh/admin.pub", f.read())
+        server.write("/etc/ssh/sshd_config.d/test.conf", "UsePAM no\nAuthorizedKeysFile /etc/ssh/admin.pub\n")
+        server.run("systemctl", "enable", "--now", "ssh")
+        return server
+
+    def prepare(self, name, nodes=()):
+        """A server with SSH and a confluent."""
+        server = self.start_ssh(name)
+        if nodes:
+            server.furnish()
+        else:
+            server.place().shell("install -d -o confluent /etc/confluent/cfg; touch /etc/confluent/privkey.pem")
+        main = {"nodegroups": {"everything": {}}, "nodes": dict.fromkeys(nodes, NODE)}
+        server.write("/etc/confluent-dump", json.dumps({"main": main}))
+        make_follower(server).run("systemctl", "enable", "--now", "confluent")
+        wait_until(lambda: server.has(HOME), 20, "confluent to answer")
+
+    def restart_rebooted(self, rebooted):
+        """A container ends where a server would boot again."""
+        machines = self.servers.machines
+        for name in [name for name, machine in machines.items() if not machine.process.running]:
+            for other in set(NAMES) - {name}:
+                shown = json.loads(machines[other].run("collective", "show", "--json"))
+                assert shown["draining"] == [name] and set(shown["offline"]) <= {name}, shown
+            machines[name].kill()
+            machines[name] = Server(name, machines[name].host, machines[name].disk)
+            machines[name].wait()
+            rebooted.append(name)
+
+    def start(self, *arguments):
+        environment = {"PATH": os.environ["PATH"], "HOME": self.folder, "LANG": "C.UTF-8",
+                       "ANSIBLE_CONFIG": f"{self.folder}/ansible.cfg"}
+        return Process("ansible", [*self.host.enter, "ansible-playbook", "-v", f"{ETC}/playbook.yml", *arguments],
+                       env=environment)
+
+    def install(self, **variables):
+        """Only installs the package, on mgt1. Returns Ansible's output."""
+        ansible = self.start("--limit", "mgt1", "--tags", "package", "-e", json.dumps(variables))
+        try:
+            wait_until(lambda: not ansible.running, 300, "the playbook to end")
+        finally:
+            ansible.kill()
+            print(ansible.text)
+        return ansible.text
+
+    def play(self):
+        """Returns the number of changes of each server, and the servers that have rebooted, in their order."""
+        ansible = self.start("-e", f"package={package('deb')} time_limit=90s")
+        rebooted = []
+        try:
+            while ansible.running:
+                self.restart_rebooted(rebooted)
+                wait_until(lambda: not all(p.running for p in (ansible, *self.processes())), 900,
+                           "the playbook to end, or a server to reboot")
+        finally:
+            ansible.kill()
+            print("\n".join(line[:600] for line in ansible.text.splitlines()))
+        assert ansible.popen.returncode == 0 and '\\"token\\"' not in ansible.text
+        changes = re.findall(r"^(mgt\d) +: ok=\d+ +changed=(\d+)", ansible.text, re.MULTILINE)
+        return {name: int(count) for name, count in changes}, rebooted
+
+    def processes(self):
+        return [machine.process for machine in self.servers.machines.values()]
+
+
+def expect_collective(machines):
+    for machine in machines.values():
+        status = json.loads(machine.run("collective", "status", "--wait", "--json"))
+        assert [(m["name"], m["etcd_role"], m["draining"]) for m in status["members"]] == [
+            (name, "voter", False) for name in NAMES]
+        assert json.loads(machine.run("collective", "hardware", "show", "--json"))["mode"] == "following"
+        assert machine.run("nodelist") == "n1\nn2\n"
+
+
+@pytest.mark.takes(130)
+def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers):
+    controller, machines = Controller(servers), servers.machines
+    for name in NAMES:
+        machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
+    together(lambda name: controller.prepare(name, ["n1", "n2"] if name == "mgt1" else []), NAMES)
+
+    changes, rebooted = controller.play()
+    assert rebooted == NAMES and all(changes[name] for name in NAMES)
+    expect_collective(machines)
+
+    def state():
+        units = "systemctl", "show", "-P", "MainPID", "collectived", "confluent"
+        return [machine.run(*units) + machine.run("collective", "history") for machine in machines.values()]
+    before = state()
+    assert controller.play() == (dict.fromkeys(NAMES, 0), [])
+    assert state() == before
+
+    # The first server is reinstalled. It finds a drain that an interrupted run has left behind.
+    machines["mgt2"].run("collective", "drain", "mgt2", "--stop", "--force", "--reason", "playbook")
+    servers.switch_off("mgt1")
+    machines["mgt1"] = Server("mgt1", servers.hosts["mgt1"], f"{servers.folder}/new")
+    controller.prepare("mgt1")
+    assert controller.play()[1] == ["mgt1"]
+    expect_collective(machines)
+
+
+def copies_of_the_rpm(folder, platform):
+    """Returns the paths of an unsigned RPM of the release, of one signed with a throw-away key, and of that key."""
+    original, = glob.glob(f"{RELEASE}/*.{platform}.*.rpm")
+    subprocess.run(["sh", "-euc", """
+        mkdir -m 700 gnupg signed
+        export GNUPGHOME=$PWD/gnupg
+        trap 'gpgconf --kill gpg-agent' EXIT
+        gpg --batch --passphrase '' --quick-generate-key throw-away rsa2048 sign
+        cp "$0" unsigned.rpm
+        rpmsign --delsign unsigned.rpm
+        cp unsigned.rpm signed/signed.rpm
+        sh "$1" throw-away signed""", original, f"{ETC}/packaging/release/sign.sh"], cwd=folder, check=True)
+    return f"{folder}/unsigned.rpm", f"{folder}/signed/signed.rpm", f"{folder}/signed/collective-key.asc"
+
+
+def provide_requirements(server, rpm):
+    """Debian has what the RPM requires, but the database of rpm does not know that."""
+    # zypper would not find the database where Debian's rpm has it, in the home folder.
+    server.write("/etc/rpm/macros", "%_dbpath /var/lib/rpm\n")
+    required = server.run("rpm", "-qpR", rpm).splitlines()
+    provides = "".join(f"Provides: {line}\n" for line in required if not line.startswith(("rpmlib(", "config(")))
+    server.write("/root/base.spec",
+                 f"Name: base\nVersion: 1\nRelease: 1\nSummary: base\nLicense: MIT\n{provides}%description\n%files\n")
+    server.shell("rpmbuild -bb /root/base.spec; rpm -i /root/rpmbuild/RPMS/*/base-*.rpm")
+
+
+@pytest.mark.takes(60)
+@pytest.mark.parametrize("manager, platform, refusal", [
+    ("dnf", "el9", "is not signed"), ("zypper", "sles15", "Signature verification failed")])
+def test_the_rpm_is_installed_by_the_package_manager_which_checks_its_signature(servers, manager, platform, refusal):
+    """The machine is a Debian with dnf and zypper, so the test names the manager."""
+    controller = Controller(servers)
+    servers.switch_on("mgt1")
+    server = controller.start_ssh("mgt1")
+    provide_requirements(server, of_the_release(server, f"*.{platform}.*.rpm"))
+    unsigned, signed, key = copies_of_the_rpm(servers.folder, platform)
+
+    assert "apt cannot install" in controller.install(package=unsigned)
+    assert "failed=0" in controller.install(manager=manager, package=unsigned)
+    server.run("rpm", "-e", "collective")
+
+    assert refusal in controller.install(manager=manager, package=unsigned, rpm_key=key)
+    if manager == "dnf":
+        server.write("/etc/dnf/dnf.conf", "[main]\nlocalpkg_gpgcheck=1\n")
+        assert refusal in controller.install(manager=manager, package=unsigned)
+    assert not server.has("/usr/sbin/collectived")
+
+    assert re.search("changed=2 .* failed=0", controller.install(manager=manager, package=signed, rpm_key=key))
+    assert server.run("nodedefine", "n1") == "n1: created\n"
+    assert re.search("changed=0 .* failed=0", controller.install(manager=manager, package=signed, rpm_key=key))

@@ -1,0 +1,36 @@
+"""Booted machines end with the process that has booted them."""
+
+import glob
+import signal
+import sys
+
+import pytest
+
+from harness.machine import require_machines
+from harness.paths import E2E
+from harness.process import Process
+from harness.wait import wait_until
+
+BOOT = """
+import signal
+from harness.machine import Machine
+from harness.netns import Wire
+print("booted", Machine("mgt1", Wire().host("mgt1")).wait().group, flush=True)
+signal.pause()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=["interrupted", "killed"])
+def test_a_run_that_ends_early_leaves_no_machine(number):
+    require_machines()
+    run = Process("run", [sys.executable, "-c", BOOT], cwd=E2E)
+    group = run.wait_for_line("booted ", 90)[1].split()[1]
+
+    def control_groups():
+        """The kernel removes none that has a process."""
+        return glob.glob(f"/sys/fs/cgroup/{group}") + glob.glob(f"/sys/fs/cgroup/*/{group}")
+    assert control_groups()
+    run.signal(number)
+    run.wait(30)
+    wait_until(lambda: not control_groups(), 30, "the machine to be gone")

@@ -1,0 +1,210 @@
+"""What release 0.1.0 stored opens whole, and its members run beside today's while a collective is upgraded."""
+
+import base64
+import json
+import subprocess
+
+import pytest
+
+from harness import released
+from harness.agent import AGENT
+from harness.answers import ask, bundle_format, check_answers, check_secrets, told
+from harness.hosting import External
+from harness.wait import wait_until
+
+# What was in etcd in clear, because only the exact spelling custom.nodesecret was a secret.
+CLEAR = ("r1u02", "custom.nodesecret.Door", "open {sesame}\n")
+
+
+@pytest.fixture(name="recorded")
+def make_recorded():
+    """What the release said of what it had stored."""
+    return released.load("answers.json")
+
+
+@pytest.fixture(name="members")
+def make_members(new_site):
+    """The three members as the release has left them, not started."""
+    return released.members(new_site(etcd=External(make=released.RecordedEtcd), confluent=None))
+
+
+def expire(agent, folder):
+    """Gives the member a certificate that ended long ago, from the collective's CA."""
+    with open(agent.path("cfg", "collective"), encoding="ascii") as f:
+        bundle = dict(line.split(" ", 1) for line in f.read().splitlines())
+    for name, field in (("ca.pem", "ca-certificate"), ("ca.key", "ca-key")):
+        (folder / name).write_bytes(base64.b64decode(bundle[field]))
+    subprocess.run(["openssl", "req", "-new", "-key", agent.path("privkey.pem"), "-subj",
+                    f"/CN={agent.title}", "-out", "csr"], cwd=folder, check=True, capture_output=True)
+    subprocess.run(["openssl", "x509", "-req", "-in", "csr", "-CA", "ca.pem", "-CAkey", "ca.key",
+                    "-set_serial", "7", "-days", "-1", "-out", agent.path("srvcert.pem")],
+                   cwd=folder, check=True, capture_output=True)
+
+
+# ---- today's programs alone ----
+
+
+def test_the_copy_on_disk_answers_without_etcd(members, recorded):
+    mgt1 = members[0]
+    mgt1.network("refuse")
+    mgt1.start()
+    assert ask(mgt1, "nodelist")[2].startswith("Showing cached data")
+    # the copy is of nodes and groups
+    check_answers(mgt1, recorded, leave_out=["candidates", "history"])
+    check_secrets(mgt1, recorded)
+
+
+@pytest.mark.takes(10)
+def test_what_was_stored_opens_whole(members, recorded, tmp_path):
+    world, mgt1 = members[0].world, members[0]
+    # mgt2 has the collective key from before the last change, mgt3 that and the new one
+    assert [bundle_format(agent) for agent in members] == [1, 1, 2]
+    expire(mgt1, tmp_path)
+    for agent in members:
+        agent.start()
+    world.settled(members)
+    mgt1.process.wait_for_line("renewed (two thirds of its life were over)", 5)
+    for agent in members:
+        check_answers(agent, recorded)
+        check_secrets(agent, recorded)
+
+    node, name, value = CLEAR
+    assert "1 secret is in etcd in clear" in ask(mgt1, "collective", "show")[2]
+    told(mgt1, "collective", "secret", "seal")
+    assert told(mgt1, "collective", "secret", "get", node, name) == value
+
+    for title, token in recorded["tokens"].items():
+        joiner = world.agent(title)
+        assert joiner.join(mgt1, token).rc == 0
+        wait_until(joiner.is_active, 10, f"{title} to be active")
+        assert ask(joiner, "nodelist") == ask(mgt1, "nodelist")
+    assert mgt1.raw_show()["nonvoting"] == ["mgt9"]
+
+
+def test_a_backup_is_restored(world, recorded, tmp_path):
+    released.unpack(recorded["backup"], backup=str(tmp_path))
+    agent, _ = world.found()
+    got = agent.collective("restore", str(tmp_path), "-p", "-", stdin=recorded["password"] + "\n")
+    assert (got.rc, got.err) == (0, ""), got
+    stored = [[question, answer] for question, answer in recorded["answers"] if question[0] != "collective"]
+    check_answers(agent, {"answers": stored})
+    check_secrets(agent, recorded)
+    assert told(agent, "collective", "secret", "get", *CLEAR[:2]) == CLEAR[2]
+
+    # one that differs from node to node can't be sealed, and keeps the rest from nobody
+    with open(tmp_path / "main.json", encoding="utf-8") as f:
+        content = json.load(f)
+    content["nodes"]["n1"]["custom.NodeSecret.Each"] = {"expression": "{node}!"}
+    with open(tmp_path / "main.json", "w", encoding="utf-8") as f:
+        json.dump(content, f)
+    restore = ["restore", str(tmp_path), "--replace", "-p", "-"]
+    got = agent.collective(*restore, stdin=recorded["password"] + "\n")
+    assert "custom.NodeSecret.Each: it is a secret, and its value an expression: set it again" in got.err, got
+    got = agent.collective(*restore, "--without-secrets", stdin=recorded["password"] + "\n")
+    assert got.err.startswith("To undo this restore: "), got
+    assert (got.rc, got.err.splitlines()[1:]) == (0, ["1 secret and hashes were left out"]), got
+    check_secrets(agent, recorded)
+
+
+# ---- both versions beside each other ----
+
+
+def is_released(agent):
+    return agent.program != AGENT
+
+
+EVERYTHING = (
+    ["nodeattrib", "everything,-r1u02", "--json"], ["nodegroupattrib", "compute"], ["nodelist", "nested"],
+    ["collective", "nodes"], ["collective", "candidates", "n1,n12"],
+    ["collective", "secret", "get", "n1", "secret.hardwaremanagementpassword"],
+    ["collective", "secret", "get", "n2", "custom.nodesecret.bios"],
+    ["collective", "secret", "get", "n3", "secret.snmpcommunity"])
+
+
+def agree(members):
+    """All of them give the same answers."""
+    def same():
+        for question in EVERYTHING:
+            answers = {told(agent, *question) for agent in members}
+            if len(answers) != 1:
+                raise AssertionError(f"{question}: {answers}")
+        # a release has only some of the kinds
+        entries = [json.loads(told(agent, "collective", "history", "--json", "-n", "0"))["history"]
+                   for agent in members]
+        kinds = set.intersection(*({entry["kind"] for entry in one} for one in entries))
+        entries = [[entry for entry in one if entry["kind"] in kinds] for one in entries]
+        assert "leader" in kinds and all(one == entries[0] for one in entries), entries
+        return True
+    wait_until(same, 10, "all members to say the same")
+
+
+def change_the_key(agent, members):
+    told(agent, "collective", "rekey")
+    wait_until(lambda: {"idle"} == {m.machines()["rekey"]["state"] for m in members}, 20,
+               "the new key to be everybody's")
+
+
+def lose(leader, members):
+    """The leader dies, with nodes of its own, and comes back; who leads then."""
+    told(leader, "nodeattrib", "n1-n4", f"collective.manager={leader.title}")
+    others = [agent for agent in members if agent is not leader]
+    leader.kill()
+    left = f"n1-n4@collective.manager={leader.title}"
+    wait_until(lambda: not any(told(agent, "nodelist", left) for agent in others), 20,
+               "its nodes to have other managers")
+    leader.start()
+    return leader.world.settled(members)
+
+
+def write_on_each(members, stage):
+    """Each writes a secret that all can read then."""
+    for agent in members:
+        told(agent, "nodeattrib", "n5", f"custom.nodesecret.{agent.title}={stage}{{node}}")
+    wait_until(lambda: all(
+        ask(agent, "collective", "secret", "get", "n5", f"custom.nodesecret.{other.title}")[1] ==
+        f"{stage}{{node}}\n" for agent in members for other in members), 10, "the new secrets to be known")
+
+
+def invite(inviter, title, released_one):
+    """A server of one version joins at a member of the other."""
+    joiner = released.use_released(inviter.world.agent(title, start=False), released_one).start()
+    assert joiner.join(inviter, inviter.invite(title)).rc == 0
+    return joiner
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("short_leases")
+@pytest.mark.takes(20)
+@pytest.mark.parametrize("leader_goes", ["first", "last"])
+def test_a_collective_is_upgraded_member_by_member(members, leader_goes):
+    world = members[0].world
+    for agent in members:
+        agent.config["failover"] = {"start_delay": 0, "hold_down": 0}
+        released.use_released(agent).start()
+    leader = world.settled(members)
+    told(leader, "collective", "undrain", "mgt2")
+
+    for stage in (1, 2):
+        old = [agent for agent in members if is_released(agent)]
+        old.sort(key=lambda agent: (agent is leader) == (leader_goes == "last"))
+        released.use_released(old[0], False).restart()
+        leader = world.settled(members)
+        write_on_each(members, stage)
+        change_the_key(old[stage - 1], members)
+        leader = lose(leader, members)
+        agree(members)
+
+    # two are of today, one is not
+    last = next(agent for agent in members if is_released(agent))
+    members += [invite(last, "mgt4", False), invite(members[members.index(last) - 1], "mgt5", True)]
+    world.settled(members)
+    agree(members)
+    for agent in members:
+        if is_released(agent):
+            released.use_released(agent, False).restart()
+    world.settled(members)
+    write_on_each(members, 3)
+    # and one goes back
+    released.use_released(members[0]).restart()
+    world.settled(members)
+    agree(members)

@@ -1,0 +1,235 @@
+"""What releases from 0.2.0 on stored opens whole: built-in etcd, snapshots, bundle, cache, users, and confluent."""
+
+import json
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from harness import released
+from harness.answers import ask, bundle_format, check_answers, check_secrets, told
+from harness.backup import collective, load as load_dump
+from harness.findings import wait_finding
+from harness.following_services import MASTER_KEY, UUID, FollowingServices
+from harness.load import judge_clusters
+from harness.networks import Recorded
+from harness.paths import TOP
+from harness.released_site import folders_of, load, unpack
+from harness.services import AGENT, BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
+from harness.wait import wait_until
+
+
+def shipped(name):
+    return (TOP / "etc" / name).read_text(encoding="utf-8")
+
+
+# Module scope also keeps these tests on one worker, where none waits for the addresses of another.
+@pytest.fixture(name="recordings", scope="module")
+def load_recordings():
+    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0", "0.4.0")}
+
+
+@pytest.fixture(name="recorded", params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0"])
+def choose_recording(request, recordings):
+    return recordings[request.param]
+
+
+@pytest.fixture(name="recorded_site")
+def make_site(new_site, recordings):
+    # nodes keep their recorded managers while members are away
+    return new_site(network=Recorded(), confluent=None, failover={"start_delay": 600, "delay": 600})
+
+
+@pytest.fixture(name="members")
+def make_members(recorded_site, recorded):
+    """The three members as the release has left them, not started."""
+    members = [recorded_site.agent(name, start=False) for name in released.MEMBERS]
+    unpack(recorded_site, recorded["disks"], **folders_of(*members))
+    return members
+
+
+def has_expired(certificate):
+    done = subprocess.run(["openssl", "x509", "-noout", "-checkend", "0", "-in", certificate],
+                          capture_output=True, text=True, check=False)
+    assert not done.stderr, done
+    return done.returncode == 1
+
+
+def check_accounts(member, recorded, tmp_path):
+    collective(member, "dump", str(tmp_path / "dump"), "--skipkeys")
+    for kind, accounts in recorded.get("accounts", {}).items():
+        assert load_dump(tmp_path / "dump")[kind] == accounts
+
+
+def check_earlier_snapshot(member, recorded):
+    """Only snapshot-keys.json has its key."""
+    member.run("noderemove n1-n2")
+    collective(member, "restore", recorded["earlier_snapshot"], "--merge")
+    check_secrets(member, recorded)
+
+
+def check_changes(member, recorded):
+    changes = json.loads(told(member, "collective", "history", "--changes", "-n", "1000", "--json"))
+    assert [entry for entry in recorded["changes"] if entry not in changes["history"]] == []
+
+
+def check_stop(member, stopped):
+    """The recorded stop keeps another server from stopping, until it is ended."""
+    answer = member.collective("drain", member.title, "--stop")
+    assert answer.rc == 1 and stopped in answer.out + answer.err, answer
+    collective(member, "undrain", stopped)
+    assert not member.world.etcd.list(member.world.key("drains/"))
+
+
+def check_config(member, text, tmp_path):
+    """The recorded file brings a node back, and is written the same again."""
+    old, new = (tmp_path / name / "collective-config.json" for name in ("old", "new"))
+    old.parent.mkdir()
+    old.write_text(text, "utf-8")
+    member.run("noderemove n5")
+    collective(member, "restore", str(old.parent), "--merge")
+    collective(member, "dump", str(new.parent), "--config")
+    assert new.read_text("utf-8") == text
+
+
+def check_shared_finding(reader, owner, status):
+    """The owner is stopped meanwhile, because it would correct its key."""
+    site = reader.world
+    owner.stop()
+    try:
+        lease = site.etcd.get(site.key(f"active/{owner.title}")).lease
+        site.etcd.put(site.key(f"status/{owner.title}"), status["value"], lease)
+        assert wait_finding(reader, "config_invalid", about=owner.title)["text"] == status["text"]
+    finally:
+        owner.cont()
+
+
+def test_the_copy_on_disk_answers_without_quorum(members, recorded):
+    mgt2 = members[1].start()
+    assert ask(mgt2, "nodelist")[2].startswith("Showing cached data")
+    check_answers(mgt2, recorded, leave_out=["candidates", "history"])
+    check_secrets(mgt2, recorded)
+
+
+@pytest.mark.takes(15)
+def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_path):
+    certificates = [path for m in members for path in (m.path("srvcert.pem"), m.etcd_path("server.pem"))]
+    assert all(map(has_expired, certificates))
+    assert [bundle_format(member) for member in members] == [3, 3, 3]
+    for member in members:
+        # the answers have to come from etcd
+        os.remove(os.path.join(member.state_dir, "copy", "db"))
+        member.start()
+    recorded_site.settled(members)
+    assert recorded_site.wait_voters(3) == set(released.MEMBERS)
+    assert {f"{member.etcd.cluster_id:x}" for member in members} == {recorded["cluster_id"]}
+    for member in members:
+        check_answers(member, recorded)
+        check_secrets(member, recorded)
+    check_accounts(members[0], recorded, tmp_path)
+    wait_until(lambda: not any(map(has_expired, certificates)), 30, "all certificates to be renewed")
+    if "changes" in recorded:
+        check_changes(members[0], recorded)
+        check_stop(members[0], recorded["stopped"])
+        check_config(members[0], recorded["config"], tmp_path)
+
+    # the recorded authority admits a server, and the recorded key opens the secrets there
+    with recorded_site.set_up():
+        mgt4 = recorded_site.add(members[2], "mgt4")
+    recorded_site.settled([*members, mgt4])
+    check_secrets(mgt4, recorded)
+    judge_clusters(members)
+    if "status" in recorded:
+        check_earlier_snapshot(members[0], recorded)
+        check_shared_finding(members[0], members[2], recorded["status"])
+
+
+@pytest.mark.takes(15)
+def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tmp_path):
+    name = "{by}@{file}".format(**recorded["snapshot"])
+    server = next(member for member in members if member.title == recorded["snapshot"]["copy"])
+    path = pathlib.Path(server.etcd_path("snapshots", name))
+    snapshot = path.read_bytes()
+    server.reinstall()
+    path.parent.mkdir(parents=True)
+    path.write_bytes(snapshot)
+    server.start()
+    answer = server.collective("rescue", "--snapshot")
+    assert answer.rc == 0 and name in answer.out, answer
+    answer = server.collective("rescue", "--snapshot", name, stdin="yes\n")
+    assert answer.rc == 0, answer
+    offline = [member.title for member in members if member is not server]
+    wait_until(lambda: server.leader() == server.title and server.raw_show()["offline"] == offline, 60,
+               f"{server.title} to lead, and to know the other members")
+    # candidates depend on who is active
+    check_answers(server, recorded, leave_out=["candidates"])
+    check_secrets(server, recorded)
+    check_accounts(server, recorded, tmp_path)
+
+
+def files_below(folder):
+    """{name: (mode, content)}"""
+    return {str(path.relative_to(folder)): (path.stat().st_mode, path.read_bytes())
+            for path in pathlib.Path(folder).rglob("*") if path.is_file()}
+
+
+@pytest.mark.slow  # needs root, which the quick check does not
+@pytest.mark.takes(15)
+def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, request):
+    enabled = load("0.2.0", "confluent.json")
+    mgt1 = recorded_site.agent("mgt1", start=False)
+    del mgt1.config["paths"]["config_dir"]  # the default, which Services leads to the same folder
+    services = Services(mgt1, shipped(DROP_IN))
+    request.addfinalizer(services.close)
+    unpack(recorded_site, enabled["disks"], **folders_of(mgt1), units=services.units)
+    archived = files_below(mgt1.path("aside-confluent"))
+    assert {"cfg/nodes", "privkey.pem", "srvcert.pem"} <= set(archived)
+    for unit in (GUARD, CONFLUENT, AGENT):
+        services.systemctl("start", unit)
+    wait_until(lambda: mgt1.ask("hardware").get("writable"), 60, "mgt1 to have opened its database")
+    # the agent's files have left confluent's folder
+    assert files_below(mgt1.config_dir) == archived
+    subprocess.run([*mgt1.enter, "test", "-s", "/etc/collective/cfg/collective"], check=True)
+    wait_until(lambda: enabled["show"].items() <= services.hardware("show").items(), 30, "the recorded state")
+    check_answers(mgt1, enabled)
+    assert mgt1.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
+    assert services.hardware("enable", "--yes")["steps"] == []
+
+    assert "on its own again" in services.hardware("disable", "--yes")["status"]
+    assert services.confluent.nodes() == enabled["nodes"]
+    assert archived.items() <= files_below(mgt1.config_dir).items()
+    assert not os.listdir(services.units)
+
+
+@pytest.mark.needs("root")
+@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0"])
+@pytest.mark.takes(15)
+def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request, release):
+    enabled = load(release, "confluent.json")
+    mgt1 = recorded_site.agent("mgt1", start=False)
+    services = FollowingServices(mgt1, shipped)
+    request.addfinalizer(services.close)
+    unpack(recorded_site, enabled["disks"], **folders_of(mgt1), units=services.units, collective=services.agent_folder)
+    for unit in (GUARD, BRIDGE, AGENT, CONFLUENT):
+        services.systemctl("start", unit)
+    wait_until(lambda: mgt1.ask("hardware").get("writable"), 60, "mgt1 to have opened its database")
+    shown = services.hardware("show")
+    assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
+    check_answers(mgt1, enabled)
+    check_secrets(mgt1, enabled)
+    assert pathlib.Path(services.agent_folder, "confluent-master.key").read_text("ascii") == MASTER_KEY + "\n"
+    assert mgt1.request("retrieve", "/users/")[0]["item"]["href"].startswith("alice")
+
+    change = {"n2": {"info.note": "of confluent"}}
+    assert services.control("write", "_rpc_master_set_node_attributes", None, change, False) is None
+    assert mgt1.run("nodeattrib n2 info.note") == "n2: info.note: of confluent\n"
+    mgt1.run("noderemove n1")
+    wait_until(lambda: "n1" not in services.control("state")["nodes"], 30, "confluent to have lost n1")
+    assert services.control("state")["uuid"] == UUID
+    assert services.hardware("enable", "--yes")["steps"] == []
+
+    assert "on its own again" in services.hardware("disable", "--yes")["status"]
+    assert services.confluent.nodes() == enabled["nodes"]
+    assert pathlib.Path(mgt1.path("service.cfg")).read_text("ascii") == "[http]\nbindport = 4006\n"
+    assert not os.listdir(services.units)
