@@ -5,7 +5,7 @@ dist_man_MANS += docs/man/collectived.8 docs/man/collective.1 docs/man/collectiv
 	docs/man/noderename.8 docs/man/nodegrouprename.8 docs/man/nodeattribexpressions.5 docs/man/nodeattributes.5
 dist_doc_DATA += docs/setup.md docs/switching.md docs/nodes.md docs/users.md docs/managers.md docs/hardware.md \
 	docs/deployment.md docs/monitoring.md docs/automation.md docs/hooks.md docs/secrets.md docs/backup.md \
-	docs/operation.md docs/trouble.md docs/status-page.png docs/NEWS
+	docs/operation.md docs/trouble.md docs/status-page.png docs/NEWS docs/CONTRIBUTING.md
 
 # The pages are installed in the folders that they have here, so that their links work.
 referencedir = $(docdir)/reference

@@ -11,6 +11,10 @@ EXTRA_DIST += $(lint_tests) tests/lint/lib.sh tests/lint/strip.awk tests/lint/in
 check-lints:
 	$(MAKE) $(AM_MAKEFLAGS) check check_LIBRARIES= check_PROGRAMS= TESTS='$(lint_tests)'
 
+.PHONY: format
+format:
+	cd $(srcdir) && find agent cli tests -name '*.[ch]' -exec clang-format -i {} +
+
 # A release lists its files, so that a lint can tell them from what a build leaves beside them.
 dist-hook:
 	find $(distdir)/tests -name __pycache__ -prune -exec rm -rf {} +
