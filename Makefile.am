@@ -59,7 +59,15 @@ check-sanitized:
 	$(MAKE) $(AM_MAKEFLAGS) check \
 		TESTS='$(filter-out $(lint_tests) tests/sim/mutations.sh,$(TESTS))'
 
-# For an answer in two minutes: the unit tests and the lints, not what is simulated or replayed.
+# The unit tests that need no server and wait for no deadline.
+SHORT_TESTS = $(filter tests/unit/logic/% tests/unit/cli/% \
+	$(foreach folder,base conf log trust wire,tests/unit/lib/$(folder)/%),$(UNIT_TESTS))
+.PHONY: short-tests check-short
+short-tests: $(SHORT_TESTS)
+check-short:
+	$(MAKE) $(AM_MAKEFLAGS) check check_PROGRAMS='$(SHORT_TESTS)' TESTS='$(SHORT_TESTS)'
+
+# The unit tests and the lints, not what is simulated or replayed.
 .PHONY: check-quick
 check-quick:
 	$(MAKE) $(AM_MAKEFLAGS) check \

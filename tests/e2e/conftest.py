@@ -81,7 +81,7 @@ def pytest_runtest_setup(item):
 
 
 def pytest_itemcollected(item):
-    """Marks the tests that share a site, and those that the default check leaves out although they do not say so."""
+    """Marks the tests that share a site, and those that CI leaves out although they do not say so."""
     # pylint: disable=protected-access
     if any(d.scope == "module" for ds in item._fixtureinfo.name2fixturedefs.values() for d in ds):
         item.add_marker(pytest.mark.shared)
@@ -93,9 +93,9 @@ def pytest_itemcollected(item):
         item.add_marker(pytest.mark.confluent)
 
 
-def _deselect(config, items, marker):
-    config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker(marker)])
-    items[:] = [item for item in items if not item.get_closest_marker(marker)]
+def _deselect(config, items, unwanted):
+    config.hook.pytest_deselected(items=list(filter(unwanted, items)))
+    items[:] = [item for item in items if not unwanted(item)]
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -104,9 +104,12 @@ def pytest_collection_modifyitems(config, items):
     piece, for one worker. The pieces that take longest begin first, so that none is left at the end
     while the other workers have nothing to do."""
     if not CONFLUENT:
-        _deselect(config, items, "real_confluent")
+        _deselect(config, items, lambda item: item.get_closest_marker("real_confluent"))
     elif config.option.markexpr == "confluent":
-        _deselect(config, items, "stand_in")
+        _deselect(config, items, lambda item: item.get_closest_marker("stand_in"))
+    if config.option.markexpr == "smoke":
+        first = {item.function: item for item in reversed(items) if not item.get_closest_marker("slow")}
+        _deselect(config, items, lambda item: item is not first.get(item.function))
     if not hasattr(config, "workerinput"):
         return
     takes = collections.Counter()

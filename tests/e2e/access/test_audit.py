@@ -44,6 +44,7 @@ def audited(member, word):
             if " audit: " in line and word in line]
 
 
+@pytest.mark.smoke
 def test_a_command_has_one_entry_that_its_nodes_find(servers):
     mgt1, mgt2, mgt3 = servers
     mgt1.run("nodegroupdefine rack")

@@ -56,6 +56,7 @@ def test_what_differs_by_member_comes_from_the_one_that_is_asked(servers):
                     {"item": {"href": there.world.hardware[there.title].path}}]
 
 
+@pytest.mark.smoke
 def test_a_command_gets_the_agent_of_the_member(servers):
     for there in servers:
         answer = on(servers[0], there.title, servers[0].command, "show", "--json")

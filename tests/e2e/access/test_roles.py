@@ -308,6 +308,7 @@ def test_the_owner_of_the_folder_has_no_role_if_confluent_does_not_follow(shared
 # ---- requests that are carried out ----
 
 
+@pytest.mark.smoke
 def test_an_operator_switches_the_nodes_of_all_members(site):
     def states(frames):
         return {node: about["state"]["value"] for frame in frames for node, about in frame["databynode"].items()}

@@ -16,6 +16,7 @@ from harness.wait import wait_until
 from harness.wire import JSON, TEXT, Session
 
 
+@pytest.mark.smoke
 def test_the_greeting_is_upstreams(trio):
     with Session(trio[0].socket, greet=False) as session:
         (head,) = struct.unpack("!I", session._exactly(4))
@@ -35,6 +36,7 @@ def test_show_as_upstreams_tool_asks_it(trio):
         assert session.at_end(), "one answer, then closed"
 
 
+@pytest.mark.smoke
 def test_invite_and_join_as_upstreams_tool_asks_them(world):
     mgt1, _ = world.found()
     token = mgt1.ask("invite", name="mgt5", role=None)["invitation"]

@@ -40,6 +40,7 @@ def change_key(members):
     return key
 
 
+@pytest.mark.smoke
 def test_a_user_made_on_one_member_is_on_another(members):
     mgt1, mgt2 = members
     assert ask(mgt1, "create", "/users/", name="alice", role="admin") == [{"item": {"href": "alice"}}]

@@ -110,6 +110,7 @@ def test_an_external_etcd_with_certificates_and_a_user(new_site, etcd_of_kind, c
 
 
 @pytest.mark.takes(6)
+@pytest.mark.smoke
 def test_a_single_server_before_its_first_node_and_with_the_agent_stopped(new_site, tmp_path):
     mgt1 = new_site(confluent=None).agent("mgt1", name="mgt1")
     answer = mgt1.collective("etcdctl", "get", "a")

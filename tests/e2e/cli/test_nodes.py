@@ -47,6 +47,7 @@ def clean(pair):
     pair[0].wipe()
 
 
+@pytest.mark.smoke
 def test_etcd_has_what_was_typed_and_what_is_put_there_counts(clean, mgt1, mgt2, pair):
     world = pair[0].world
     mgt1("nodegroupdefine rack1,compute", "rack1: created\ncompute: created\n")
@@ -64,6 +65,7 @@ def test_etcd_has_what_was_typed_and_what_is_put_there_counts(clean, mgt1, mgt2,
                    ["n1: collective.manager: mgt3"], 10, "what was put by hand to be seen")
 
 
+@pytest.mark.smoke
 def test_what_one_member_wrote_another_shows(clean, mgt1, mgt2):
     mgt2("nodedefine n1-n3 location.rack=7 location.u={n1}",
          "n1: created\nn2: created\nn3: created\n")
@@ -77,6 +79,7 @@ def test_what_one_member_wrote_another_shows(clean, mgt1, mgt2):
          "".join(f"n{i}: location.rack:\nn{i}: location.u: 5\n" for i in (1, 2, 3)))
 
 
+@pytest.mark.smoke
 def test_groups_are_added_and_taken_away(clean, mgt1):
     mgt1("nodegroupdefine rack1,rack2", "rack1: created\nrack2: created\n")
     mgt1("nodedefine n1", "n1: created\n")

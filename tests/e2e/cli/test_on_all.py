@@ -84,6 +84,7 @@ def assigners(site, number):
 
 
 @pytest.mark.parametrize("size", [2, 40])
+@pytest.mark.smoke
 def test_each_device_is_there_once(site, size):
     see(site, range(size, 3 * size), range(2 * size), [])
     with on_all(site) as session:

@@ -91,6 +91,7 @@ def assert_refused(member, name, why, **kwargs):
                f"{member.title} to log '{why}'")
 
 
+@pytest.mark.smoke
 def test_a_node_gets_one_key_from_any_member(members):
     one, two = members
     one.run("nodedefine a1 deployment.apiarmed=once deployment.sealedapikey=old")

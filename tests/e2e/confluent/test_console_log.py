@@ -81,6 +81,7 @@ def without_logs(three):
     return three
 
 
+@pytest.mark.smoke
 def test_each_member_prints_all_logs_in_order_of_time(members):
     mgt1, mgt2, _ = members
     assert log(mgt1) == log(mgt1, "-n", "5") == []

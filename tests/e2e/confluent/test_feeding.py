@@ -60,6 +60,7 @@ def with_consoles(known):
     return sorted(name for name, about in known.items() if "console.method" in about)
 
 
+@pytest.mark.smoke
 def test_a_program_has_the_nodes_of_its_member_with_flat_attributes(servers, world):
     servers[0].run("nodegroupattrib rack secret.hardwaremanagementpassword=geheim")
     wait_until(lambda: "secret.hardwaremanagementpassword" in world.hardware["mgt1"].nodes().get("n1", {}), SOON,

@@ -91,6 +91,7 @@ def test_each_confluent_has_all_nodes_its_own_key_and_the_uuid_of_the_site(follo
     following.run("nodegroupremove rack")
 
 
+@pytest.mark.smoke
 def test_each_member_knows_the_version_of_each_confluent(following):
     wanted = [server.version for server in following.servers]
     for server in following.servers:
@@ -141,6 +142,7 @@ def test_a_confluent_that_has_lost_its_database_joins_again(following, server):
 # ---- what confluent writes ----
 
 
+@pytest.mark.smoke
 def test_the_recorded_writes_of_the_web_api_are_stored_before_they_are_answered(following, server):
     def replay(action):
         assert server.control("replay", action, {}) is None, action

@@ -28,6 +28,7 @@ def make_servers(shared_site):
         program.process.kill()
 
 
+@pytest.mark.smoke
 def test_any_member_answers_for_all_nodes(servers):
     for member in servers:
         with member.session() as session:
@@ -47,6 +48,7 @@ def test_a_change_is_carried_out_by_the_manager_and_logged_there(servers):
     assert "power/state" not in servers[0].text + servers[1].text
 
 
+@pytest.mark.smoke
 def test_a_console_goes_both_ways_through_its_manager(servers):
     with servers[2].session() as session:
         session.send({"operation": "start", "path": "/nodes/n1/console/session", "parameters": {}})

@@ -135,6 +135,7 @@ def test_one_server_of_three_after_a_power_cut(new_site, monkeypatch):
 
 
 @pytest.mark.confluent
+@pytest.mark.smoke
 def test_nodes_are_borrowed_without_their_consoles_and_given_back(new_site, each_etcd):
     site = new_site(etcd=each_etcd).start(2)
     mgt1, mgt2 = site.servers

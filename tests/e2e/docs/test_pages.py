@@ -34,6 +34,7 @@ def timeless(lines):
     return [re.sub(r"\brev +\d+", "rev N", line) for line in lines]
 
 
+@pytest.mark.smoke
 def test_three_members_form_a_collective_as_the_manual_shows(world3):
     mgt1 = world3.agent("mgt1", name="mgt1")
     mgt2 = world3.agent("mgt2", name="mgt2")

@@ -105,7 +105,8 @@ class Server(Machine):
         return self
 
     def protocol(self, socket, operation, path, parameters=None):
-        return json.loads(self.run("python3", "/opt/standin/ask.py", socket, operation, path, json.dumps(parameters or {})))
+        return json.loads(self.run("python3", "/opt/standin/ask.py", socket, operation, path,
+                                   json.dumps(parameters or {})))
 
     def nodes(self, socket):
         return [frame["item"]["href"] for frame in self.protocol(socket, "retrieve", "/nodes/")]
@@ -146,8 +147,8 @@ def make_machine():
 
 
 def interrupted(server, command):
-    """Runs the command, ended at its first use of systemctl, at the second and so on, and each time completes it. Yields
-    after each completion."""
+    """Runs the command, ended at its first use of systemctl, at the second and so on, and each time completes it.
+    Yields after each completion."""
     server.write("/opt/ends/systemctl", SYSTEMCTL, "0755")
     for number in range(1, 30):
         server.write("/run/calls", f"{number}\n")

@@ -44,6 +44,7 @@ def ends(program, deadline=15):
     return boottime()
 
 
+@pytest.mark.smoke
 def test_the_program_is_ended_at_the_deadline_and_not_before(alone):
     guard, program = alone
     guard.arm(boottime() + SOON)

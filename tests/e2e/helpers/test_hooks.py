@@ -70,6 +70,7 @@ def member_with_hooks(world, fill=Hooks.add_all):
 
 
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.smoke
 def test_hooks_are_told_what_happens_in_order(world):
     mgt1, hooks = member_with_hooks(world)
     env, lines = hooks.wait("leader")

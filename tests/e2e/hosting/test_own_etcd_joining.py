@@ -32,6 +32,7 @@ def listening(address, port):
 # ---- a server alone ----
 
 
+@pytest.mark.smoke
 def test_a_single_server_has_nodes_and_no_collective(new_site):
     mgt1 = new_site(confluent=None).agent("mgt1", name="mgt1")
     assert mgt1.run("nodelist") == mgt1.run("nodelist everything") == mgt1.run("nodeattrib everything") == ""

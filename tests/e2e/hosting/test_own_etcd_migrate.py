@@ -227,6 +227,7 @@ def test_there_and_back_with_certificates_and_a_user(moving):
 
 
 @pytest.mark.takes(15)
+@pytest.mark.smoke
 def test_what_is_changed_by_hand_meanwhile_is_not_lost(moving):
     """With etcdctl, which no fence stops."""
     site = moving()

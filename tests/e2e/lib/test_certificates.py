@@ -5,6 +5,8 @@ import os
 import subprocess
 import time
 
+import pytest
+
 from harness.wait import wait_until
 
 CONFIG = """[ca]
@@ -75,6 +77,7 @@ def test_a_certificate_is_renewed_at_two_thirds_of_its_life_and_not_before(world
     assert world.agent("mgt2").join(mgt1, token).rc == 0, "joiners are served with the new one"
 
 
+@pytest.mark.smoke
 def test_a_certificate_that_is_not_the_collectives_is_replaced(world):
     mgt1 = world.collective(1)[0]
     mgt1.term()

@@ -24,6 +24,7 @@ def test_a_good_file_passes_the_check(world):
     assert done.returncode == 0, done
 
 
+@pytest.mark.smoke
 def test_all_problems_are_reported_at_once_with_file_and_line(tmp_path):
     file = tmp_path / "bad.conf"
     file.write_text('etcd: { endpoints = ["http://10.0.0.1:2379"]; prefiks = "/x/"; };\n'
@@ -72,6 +73,7 @@ def test_help_lists_every_option():
         assert option in done.stdout
 
 
+@pytest.mark.smoke
 def test_sighup_reloads_what_can_be_reloaded_and_says_what_can_not(world):
     (mgt1,) = world.collective(1)
     mgt1.config["log"]["level"] = "debug"

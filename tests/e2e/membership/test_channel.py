@@ -39,6 +39,7 @@ def connections(member):
     return member.raw_show(True)["channel"]
 
 
+@pytest.mark.smoke
 def test_connections_are_shared_and_shown(members):
     for _ in range(3):
         assert power(members[0], "n2") == power(members[1], "n1") == power(members[0], "n3") == "on"

@@ -87,6 +87,7 @@ def site3(one_site):
 
 
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.smoke
 def test_the_nodes_of_a_dead_member_are_spread_over_the_others(site3):
     site3.run("nodedefine mgt1-mgt3")
     site3.run("nodegroupdefine compute")
@@ -112,6 +113,7 @@ def test_the_nodes_of_a_dead_member_are_spread_over_the_others(site3):
     holds_for(lambda: site3.counts() == {"mgt1": 32, "mgt3": 31}, 1, "nothing moves back")
 
 
+@pytest.mark.smoke
 def test_history_shows_who_moved_what_and_why(site3):
     site3.run("nodedefine n1-n3 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt3")
     site3.named("mgt3").kill()

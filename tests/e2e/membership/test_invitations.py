@@ -69,6 +69,7 @@ def listed(member):
     return member.ask("invitations")["invitations"]
 
 
+@pytest.mark.smoke
 def test_a_used_token_names_its_use(trio, stranger):
     joiner = trio[0].world.agent("used-up")
     token = trio[2].invite("used-up")
@@ -81,6 +82,7 @@ def test_a_used_token_names_its_use(trio, stranger):
     wait_until(lambda: trio[0].collective("delete", "used-up").rc == 0, 5, "it to be deleted")
 
 
+@pytest.mark.smoke
 def test_invitations_are_listed_without_their_tokens(trio):
     token = trio[0].invite("listed", "-n", "--ttl", "90m")
     page = trio[0].collective("invite", "--list")

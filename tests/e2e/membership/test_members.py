@@ -25,6 +25,7 @@ def test_an_active_member_is_not_deleted_nor_an_unknown_one(trio):
 
 
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.smoke
 def test_an_offline_member_is_deleted_and_out_for_good(world):
     mgt1, mgt2 = world.collective(2)
     mgt2.kill()
@@ -84,6 +85,7 @@ def reinstalled(world, old, title):
 
 
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.smoke
 def test_a_reinstalled_member_comes_back_with_its_four_files(world):
     mgt1, mgt2 = world.collective(2)
     for name in KEEP:

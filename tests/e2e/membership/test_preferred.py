@@ -70,6 +70,7 @@ def test_a_preference_may_be_an_expression_and_has_to_name_a_candidate(world):
     wait_no_finding(mgt1, "ignored_preference")
 
 
+@pytest.mark.smoke
 def test_a_noderange_limits_a_rebalancing_and_status_says_when_one_is_due(world):
     mgt1, mgt2, _ = world.collective(3)
     mgt2.run(f"nodedefine a1-a280,b1-b20 {ON_MGT1}")

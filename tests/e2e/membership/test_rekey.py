@@ -75,6 +75,7 @@ def sealed_under(world):
     return found
 
 
+@pytest.mark.smoke
 def test_the_key_is_changed_for_everybody_and_everything(world):
     agents = world.collective(3)
     was = {key_file(agent)[0] for agent in agents}

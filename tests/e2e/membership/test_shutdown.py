@@ -55,6 +55,7 @@ def shut_down(*members):
 
 
 @pytest.mark.takes(10)
+@pytest.mark.smoke
 def test_the_leader_hands_everything_over_and_no_write_fails(new_site):
     site = new_site(confluent=None)
     mgt1, mgt2, mgt3 = members = site.grown()

@@ -34,6 +34,7 @@ def lease_ends(world, member):
     return time.monotonic() + int(world.etcd.call("/v3/lease/timetolive", {"ID": str(lease)})["TTL"])
 
 
+@pytest.mark.smoke
 def test_a_restart_within_the_ttl_moves_nothing(world):
     mgt1, mgt2 = world.collective(2, ttl=20)
     since = world.etcd.revision()

@@ -74,6 +74,7 @@ def monotonic(frames):
 
 
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.smoke
 def test_a_watch_begins_with_how_things_are_and_goes_on_with_what_happens(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.run("nodedefine", "n1-n40")

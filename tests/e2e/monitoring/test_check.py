@@ -80,6 +80,7 @@ def make_stand_ins(shared_stand_ins):
     shared_stand_ins.confluents.restore()
 
 
+@pytest.mark.smoke
 def test_a_site_that_is_set_up_is_ok_on_each_member_and_many_may_ask_at_once(dep):
     for server in dep.servers:
         for name in ("private/identity_files", ".ansible"):

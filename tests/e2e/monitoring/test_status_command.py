@@ -58,6 +58,7 @@ def at_terminal(member, **env):
 
 
 @pytest.mark.takes(10)
+@pytest.mark.smoke
 def test_three_servers_say_which_may_be_stopped(new_site):
     site = new_site(confluent=None)
     mgt1, mgt2, mgt3 = site.grown(3)

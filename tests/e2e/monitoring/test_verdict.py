@@ -91,6 +91,7 @@ def ids_when(member, holds):
     return {row["id"] for row in wait_until(answered, 30, "mgt2 to change", every=0.02)["findings"]}
 
 
+@pytest.mark.smoke
 def test_a_member_answers_for_the_others(pair):
     mgt1, mgt2 = pair
     world, key = mgt1.world, mgt1.world.key("status/mgt2")

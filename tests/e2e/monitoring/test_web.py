@@ -117,6 +117,7 @@ def test_the_alerts_fire_when_they_should():
     promtool("test", "rules", os.path.join(E2E, "monitoring", "prometheus-alerts-test.yml"))
 
 
+@pytest.mark.smoke
 def test_the_metrics_describe_the_site(servers):
     for member in servers:
         found = wait_metrics(member, {

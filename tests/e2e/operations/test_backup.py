@@ -111,6 +111,7 @@ def test_a_backup_looks_as_administrators_know_it(source, folder):
     assert "hunter2" not in text
 
 
+@pytest.mark.smoke
 def test_what_was_dumped_is_restored_elsewhere(source, target, folder, password_file, tmp_path):
     collective(source, "dump", folder, "-p", password_file)
     got = collective(target, "restore", folder, "-p", "-", stdin=PASSWORD + "\n")

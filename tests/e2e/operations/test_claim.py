@@ -3,6 +3,8 @@
 import json
 import threading
 
+import pytest
+
 from harness.wait import wait_until
 from harness.wire import Session
 
@@ -24,6 +26,7 @@ def frames(agent, **message):
                 return found
 
 
+@pytest.mark.smoke
 def test_a_node_without_a_manager_is_claimed(pair):
     one, _ = pair
     world = one.world

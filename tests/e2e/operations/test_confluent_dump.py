@@ -69,6 +69,7 @@ def save_confluent(folder, secret, keys=None):
 
 
 @pytest.mark.parametrize("keys, password", [(CONFLUENT_KEY, None), (CONFLUENT_LOCKED_KEY, "hunter2")])
+@pytest.mark.smoke
 def test_a_dump_of_confluentdbutil_with_its_secrets(target, folder, keys, password):
     save_confluent(folder, CONFLUENT_SECRET, keys)
     if password:

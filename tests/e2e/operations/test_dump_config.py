@@ -59,6 +59,7 @@ def use(mgt1):
     ask(mgt1, "update", "/users/alice", password="two", authenticators={"id": "AAAA"})
 
 
+@pytest.mark.smoke
 def test_only_administrators_change_the_file(members, mgt1, tmp_path):
     (tmp_path / "README").write_text("ours")
     assert dump(mgt1, tmp_path) == EXPECTED

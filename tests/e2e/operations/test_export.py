@@ -52,6 +52,7 @@ def make_member(world, tmp_path):
     return member
 
 
+@pytest.mark.smoke
 def test_what_confluentdbutil_refuses_is_left_out_and_named(member, tmp_path):
     folder = str(tmp_path / "dump")
     notes = collective(member, "dump", folder, "--for-confluent").err

@@ -35,6 +35,7 @@ def founded(world):
     return member
 
 
+@pytest.mark.smoke
 def test_a_pause_is_told_by_every_member_until_it_ends(world):
     mgt1, mgt2 = world.collective(2)
     answer = mgt1.collective("pause", "--reason", "the switch of row 3 is replaced")

@@ -72,6 +72,7 @@ def drain_order(trio, name="mgt2"):
 
 # plan
 
+@pytest.mark.smoke
 def test_a_plan_tells_who_would_get_which_nodes_and_changes_nothing(trio):
     trio.define("a1-a21", "mgt2")
     trio.define("b1", "mgt1")
@@ -101,6 +102,7 @@ def test_a_plan_tells_who_would_get_which_nodes_and_changes_nothing(trio):
 
 # drain
 
+@pytest.mark.smoke
 def test_a_drain_moves_the_nodes_and_keeps_them_away(trio):
     trio.define("a1-a60", "mgt2")
     answer = trio.ok("drain", "mgt2", "--reason", "new firmware")

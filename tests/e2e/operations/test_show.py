@@ -10,6 +10,7 @@ from harness.agent import COMMAND
 from harness.wait import holds_for, wait_until
 
 
+@pytest.mark.smoke
 def test_json_gives_the_facts_to_scripts(trio):
     facts = trio[1].show()
     assert facts["leader"] == "mgt1"

@@ -75,6 +75,7 @@ def make_saved(single):
     return path
 
 
+@pytest.mark.smoke
 def test_everything_comes_back(new_site, etcd_kind, tmp_path):
     member = new_site(etcd=BuiltIn(installed=(etcd_kind,)), confluent=None).agent("mgt1", name="mgt1")
     member.run("nodedefine n1")

@@ -113,6 +113,7 @@ def test_the_copy_on_disk_answers_without_quorum(members, recorded):
 
 
 @pytest.mark.takes(15)
+@pytest.mark.smoke
 def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_path):
     certificates = [path for m in members for path in (m.path("srvcert.pem"), m.etcd_path("server.pem"))]
     assert all(map(has_expired, certificates))
@@ -146,6 +147,7 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_pat
 
 
 @pytest.mark.takes(15)
+@pytest.mark.smoke
 def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tmp_path):
     name = "{by}@{file}".format(**recorded["snapshot"])
     server = next(member for member in members if member.title == recorded["snapshot"]["copy"])

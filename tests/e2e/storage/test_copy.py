@@ -50,6 +50,7 @@ def keys_in_etcd(world):
     return len(world.etcd.list(world.key("nodes/"))) + len(world.etcd.list(world.key("groups/")))
 
 
+@pytest.mark.smoke
 def test_a_restart_loads_the_copy_and_asks_only_for_the_difference(world):
     (mgt1,) = world.collective(1)
     revision = fill(world)

@@ -46,6 +46,7 @@ def test_what_is_known_is_shown_with_its_age(cut_off):
 @pytest.mark.parametrize("line, known", [
     ("nodelist", "n1\n"), ("nodeattrib n1 location.u", "n1: location.u: 3\n"),
     ("collective nodes mgt1", "n1\n"), ("collective history", "nobody led yet\n")])
+@pytest.mark.smoke
 def test_reading_goes_on(cut_off, line, known):
     program, *words = line.split()
     if program == "collective":
@@ -56,6 +57,7 @@ def test_reading_goes_on(cut_off, line, known):
     assert rc == 0 and known in out and OLD.fullmatch(err), (rc, out, err)
 
 
+@pytest.mark.smoke
 def test_every_change_is_refused_at_once(cut_off, folder):
     for args in (("invite", "mgt9"), ("claim", "n1"), ("pause",), ("restore", folder),
                  ("dump", folder + "2", "--redact")):

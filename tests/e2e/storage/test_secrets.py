@@ -46,6 +46,7 @@ def files(folder):
                     yield path, f.read()
 
 
+@pytest.mark.smoke
 def test_no_secret_is_in_clear_in_etcd_nor_on_disk_nor_in_a_log(site, members):
     texts = [*VALUES.values(), *HASHED.values()]
     seen = [(kv.key, kv.value) for _, _, kv in site.etcd.history("/")]

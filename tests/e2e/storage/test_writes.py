@@ -65,6 +65,7 @@ def tidy(frames):
     return frames
 
 
+@pytest.mark.smoke
 def test_what_was_written_is_read_next(pair):
     one, _ = pair
     tidy(create(one, "ryw1"))
