@@ -87,7 +87,7 @@ check_signing() {
 		gpg --quiet --batch --passphrase '' --quick-generate-key "${key%:*}" "${key#*:}" sign
 	done
 	refused "cannot sign with 'absent'" sh "$scripts/sign.sh" absent "$signed"
-	refused "'curve' is no RSA key" sh "$scripts/sign.sh" curve "$signed"
+	refused "'curve' is not an RSA key" sh "$scripts/sign.sh" curve "$signed"
 	for key in maker site; do
 		sh "$scripts/sign.sh" "$key" "$signed"
 		rpm --dbpath "$work/$key.db" --import "$signed/collective-key.asc"

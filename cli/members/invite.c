@@ -1,6 +1,6 @@
 /*
  * collective invite: creates, lists and revokes invitations. Only the token is written to standard output, so that
- * "ssh mgt2 collective join mgt1 -i $(collective invite mgt2)" works.
+ * "collective invite mgt2 | ssh mgt2 collective join mgt1 -i -" works.
  */
 #include "config.h"
 #include "cli/frame/commands.h"

@@ -51,9 +51,7 @@ static int source_check(struct snapshot_source *source, bool *ret_checksum, stru
 	*ret_checksum = st.st_size % SNAPSHOT_PAGE == SNAPSHOT_CHECKSUM;
 	if (*ret_checksum)
 		return snapshot_verify(source->fd, source_on_verified, source, err);
-	return st.st_size % SNAPSHOT_PAGE
-		       ? err_set(err, -EBADMSG, "it is damaged (its end is missing)")
-		       : 0;
+	return st.st_size % SNAPSHOT_PAGE ? err_set(err, -EBADMSG, "it is damaged (truncated)") : 0;
 }
 
 /* ---- which collective ---- */

@@ -140,8 +140,8 @@ static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 	installed_require(etcd, &versions);
 	if (!*installed_trouble(etcd))
 		return;
-	command_note(warnings, "%s can't keep the database of the collective: %s",
-		member_name(member), installed_trouble(etcd));
+	command_note(warnings, "%s can't host the collective's database: %s", member_name(member),
+		installed_trouble(etcd));
 }
 
 static void join_ready(struct command *cmd, bool late)

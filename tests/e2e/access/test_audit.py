@@ -215,7 +215,7 @@ def test_refusals_are_logged_but_cannot_fill_the_disk(servers):
     lines = audited(mgt1, "refused: Forbidden")
     assert re.fullmatch(r"update /nodes/f0\?/attributes/all \(secret.hardwaremanagementpassword\), "
                         r"asked by (nobody|uid 65534) \(uid 65534\), refused: Forbidden", lines[0])
-    assert 200 <= len(lines) < 220 and any(line.endswith("this user are counted)") for line in lines)
+    assert 200 <= len(lines) < 220 and any(line.endswith("this user are only counted)") for line in lines)
     subprocess.run([sys.executable, "-c",
                     "import os, socket, sys; os.setgroups([]); os.setgid(54321); os.setuid(54321); "
                     "s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.recv(99)", mgt1.socket], check=True)

@@ -79,7 +79,7 @@ def test_a_command_on_a_member_may_go_on_to_the_next(servers):
     (("elsewhere", "true"), 1, "elsewhere is not a recognized collective member (collective show lists them)\n"),
     (("mgt2", "no-such-command"), 127, "cannot run no-such-command: No such file or directory\n"),
     (("mgt2", "/"), 126, "cannot run /: Permission denied\n"),
-    (("mgt2",), 2, "collective: an argument is missing (usage: collective on MEMBER COMMAND [ARGUMENT ...])\n")])
+    (("mgt2",), 2, "collective: missing argument (usage: collective on MEMBER COMMAND [ARGUMENT ...])\n")])
 def test_what_cannot_be_run_is_explained(servers, words, rc, error):
     answer = servers[0].collective("on", *words)
     assert (answer.rc, answer.out, answer.err) == (rc, "", error)

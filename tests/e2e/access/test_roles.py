@@ -418,7 +418,7 @@ def test_a_console_opens_although_confluent_does_not_accept_the_user(site):
 
 def test_a_manager_without_the_account_takes_only_files_that_the_user_has_opened(site):
     def refused(operation, path, **parameters):
-        return "mgt2 can't use this file with your rights - you have no account there" in str(
+        return "mgt2 can't use this file with your permissions - you have no account there" in str(
             login.ask(operation, path, parameters))
     firmware, data = FIRMWARE.format("n2"), "/nodes/n2/support/servicedata/"
     with without_account(site.servers[1], "otto"), here(site, "otto") as login, open(__file__, "rb") as f:
@@ -441,7 +441,7 @@ def test_a_manager_without_the_account_takes_only_files_that_the_user_has_opened
 @pytest.mark.parametrize("node", ["n1", "n2"])
 def test_a_named_file_is_left_to_confluent_and_the_agent_stays_root(site, node):
     with here(site, "otto") as login:
-        assert "your rights" not in str(login.ask("create", FIRMWARE.format(node), {"filename": "/etc/passwd"}))
+        assert "your permissions" not in str(login.ask("create", FIRMWARE.format(node), {"filename": "/etc/passwd"}))
     for status in pathlib.Path(f"/proc/{site.agents[node == 'n2'].process.pid}/task").glob("*/status"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             assert "Uid:\t0\t0\t0\t0\n" in status.read_text()

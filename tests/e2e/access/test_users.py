@@ -66,7 +66,7 @@ def test_wrong_requests_change_nothing(members):
     ask(mgt1, "create", "/users/", name="alice", role="Monitor")
     before = stored(mgt1)
     for operation, path, parameters, code, why in (
-            ("create", "/users/", {"name": "alice", "role": "admin"}, 400, "user alice exists already"),
+            ("create", "/users/", {"name": "alice", "role": "admin"}, 400, "user alice already exists"),
             ("create", "/users/", {"name": "bob"}, 400, "Missing user name or role"),
             ("create", "/users/", {"name": "a/b", "role": "admin"}, 400, "is not a valid user name"),
             ("update", "/users/alice", {"role": "boss", "password": "x"}, 400, 'Unrecognized role "boss"'),

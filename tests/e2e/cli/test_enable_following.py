@@ -109,7 +109,7 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
     server.run("systemctl", "restart", "confluent")
     wait_until(lambda: hardware(server, "show")["version"] == "stand-in", 20, "the new confluent to answer")
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
-    assert rc == 0 and "another version of its protocol" in said
+    assert rc == 0 and "protocol version is not v4" in said
     assert hardware(server, "show")["mode"] == "fed"
     assert server.run("cat", "/etc/confluent/service.cfg") == SETTINGS
     wait_until(lambda: hardware(server, "show")["fed"] == 1, 20, "confluent to be fed")
@@ -131,7 +131,7 @@ def test_nothing_is_stopped_before_it_is_known_to_work(server):
     rc, out, said = server.ask("collective", "hardware", "enable", "--dry-run", "--json")
     assert rc == 0 and "no.such" in said and json.loads(out)["missing"]["nodes"] == 2, said
     server.write("/etc/confluent-dump", json.dumps({"keys": {"cryptkey": "*unencrypted:AAAA"}}))
-    expect_refusal("no master key")
+    expect_refusal("no 32-byte master key")
     server.run("rm", "/etc/confluent-dump")
     server.run("mv", "/usr/bin/etcd", "/root")
     expect_refusal("etcd is not installed")

@@ -158,7 +158,7 @@ def test_the_shell_does_not_choose_other_nodes(clean, mgt1, pair, tmp_path, shel
     got = subprocess.run(argv, cwd=tmp_path, env=env, text=True, timeout=60, check=False,
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          input=f"{source}\nnoderemove dn[22-23]\nnoderemove 'dn[22-23]' | cat\n")
-    assert "put in place of dn[22-23]: write 'dn[22-23]' in quotes" in got.stdout, got
+    assert "shell expanded dn[22-23]: write 'dn[22-23]' in quotes" in got.stdout, got
     assert "dn22: deleted\ndn23: deleted\n" in got.stdout, got
     mgt1("nodelist", "dn2\n")
     got = subprocess.run(argv, cwd=tmp_path, env=env, text=True, timeout=60, check=False,
@@ -176,18 +176,18 @@ def test_names_that_stand_for_nothing_are_told(clean, mgt1):
     mgt1("nodedefine n1", "n1: created\n")
     mgt1(f"nodegroupattrib compute {candidates}=mgt1,service")
     mgt1("nodegrouprename service servers", "service: servers\n", err=(
-        "Warning: The noderange of group all names service, which is servers now: it is invalid "
+        "Warning: The noderange of group all refers to service, which was renamed to servers: the noderange is invalid "
         "until you set it again\n"
-        f"Warning: {candidates} of group compute names service, which is servers now: it yields no "
+        f"Warning: {candidates} of group compute refers to service, which was renamed to servers: it yields no "
         "candidate until you set it again\n"))
     mgt1(f"nodegroupattrib compute {candidates}=mgt1,mgt22", err=(
         f"Warning: {candidates}: mgt22 is neither a member of the collective nor a node or group "
         "(did you mean mgt2?)\n"))
     mgt1("nodeattrib n1 collective.manager=mgt22", "n1: mgt22\n", err=(
-        "Warning: collective.manager: mgt22 is no member of the collective (did you mean mgt2?)\n"))
+        "Warning: collective.manager: mgt22 is not a member of the collective (did you mean mgt2?)\n"))
     mgt1("nodedefine servers", "servers: created\n", err=(
-        "Warning: servers is a node and a group now: in noderanges, candidates among them, the name "
-        "means the node only\n"))
+        "Warning: servers is now both a node and a group: in noderanges, including candidate lists, the name "
+        "refers only to the node\n"))
     mgt1("nodegroupremove all", "all: deleted\n")
     mgt1("nodeattrib n1 location.uu=5", rc=144, err=(
         "Error: Bad Request - location.uu attribute on node n1 is invalid (did you mean location.u?)\n"))

@@ -261,7 +261,7 @@ def test_other_requests_go_to_this_agent(site):
             assert other.answer()[0]["errorcode"] == 400
         with Session(session.path, DEADLINE) as other, open(os.devnull, "rb") as file:
             other.send_descriptor({"filename": "f", "mode": "rb"}, file.fileno())
-            assert "a file can't be passed" in record(other, "/nodes/")["error"]
+            assert "cannot pass a file" in record(other, "/nodes/")["error"]
         see(site, [], [2], [])
         assert "error" in session.ask("start", "/nodes/nobody/console/session")[0]
         assert listed(session) == [2]
@@ -280,9 +280,9 @@ def test_other_requests_go_to_this_agent(site):
     (("--all", "sh", "-c", 'echo "$*"; exit 7', "sh", "--help", "-s"), 7, "--help -s\n"),
     (("--all", "--", "echo", "--here"), 0, "--here\n"),
     (("--all", "no-such-command"), 127, "cannot run no-such-command"),
-    (("--all",), 2, "an argument is missing"),
-    (("mgt2", "--all", "true"), 2, "not both"),
-    (("--all", "--here", "true"), 2, "not both")])
+    (("--all",), 2, "missing argument"),
+    (("mgt2", "--all", "true"), 2, "cannot be used together"),
+    (("--all", "--here", "true"), 2, "cannot be used together")])
 def test_the_command_line(site, words, status, text):
     answer = site.agents[0].collective("on", *words)
     assert answer.rc == status and text in answer.out + answer.err, answer

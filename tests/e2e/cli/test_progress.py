@@ -82,7 +82,7 @@ def test_each_command_shows_what_the_agent_reports(tmp_path):
          "?[2J?" + "x" * 74 + "\x1b"),
         ("rescue", [{"progress": {"doing": "Asking the members"}}], "Asking the members ("),
         (f"dump {tmp_path}/dump --skipkeys", [{"node": f"n{n}", "entry": {}} for n in range(3)], "3 nodes read"),
-        (f"restore {backup} --merge", [], "2 entries of the backup sent"),
+        (f"restore {backup} --merge", [], "2 backup entries sent"),
         ("join mgt1 -i token", [], "Waiting for the answer ("),
         ("rekey", [], "Waiting for the answer ("),
         ("check", [], "Waiting for the answer ("),

@@ -134,7 +134,7 @@ def test_since_and_wrong_arguments(members):
     for since in ("", "20231114", "2023-02-30", "23-11-14", "25:00", "2023-11-14 x"):
         assert ask(mgt1, "--since", since).rc == 2, since
     assert ask(mgt1, "-n", "-1").rc == ask(mgt1, node="n1,n10").rc == 2
-    assert ask(mgt1, node="n2").err == "there is no node n2\n"
+    assert ask(mgt1, node="n2").err == "unknown node n2\n"
     assert "../audit" in mgt1.ask("console_log", node="../audit")["error"]
 
 
@@ -191,7 +191,7 @@ def test_a_compressed_log_is_named_if_its_lines_are_wanted(members, suffix):
     for args in ((), ("-n", "10")):
         answer = ask(mgt1, *args)
         assert (answer.rc, texts(answer)) == (1, ["new"] * 9)
-        assert re.fullmatch(f"Warning: mgt2: .*/n1{suffix} is not read, because it is compressed.*\n", answer.err)
+        assert re.fullmatch(f"Warning: mgt2: .*/n1{suffix} was skipped because it is compressed.*\n", answer.err)
     assert log(mgt1, "--since", f"@{T0 + 1}") == ["new"] * 9
     assert log(mgt1, "-n", "1") == ["new"]
     assert log(mgt1, node="n10") == []
@@ -205,7 +205,7 @@ def test_confluents_user_gets_no_file_of_root(members):
         path.chmod(0o700)
     write(mgt1, [(1, b"of root\n")])[0].chmod(0o600)
     answer = ask(mgt1)
-    assert texts(answer) == ["own"] and "another owner" in answer.err
+    assert texts(answer) == ["own"] and "its owner differs" in answer.err
     replace(folder(mgt1), lambda path: path.symlink_to("elsewhere"))
     answer = ask(mgt1)
     assert texts(answer) == [] and "links are not followed" in answer.err
@@ -262,13 +262,14 @@ def test_members_that_cannot_be_asked_are_named(world):
         out, err = command.communicate(timeout=60)
     assert out.endswith("mgt1: here\n") and err.startswith("Warning: mgt2: the rest of its log is missing: ")
     answer = ask(mgt1, "-n", "1")
-    assert (answer.rc, texts(answer)) == (1, ["here"]) and answer.err.startswith("Warning: mgt2: could not be asked: ")
+    assert (answer.rc, texts(answer)) == (1, ["here"])
+    assert answer.err.startswith("Warning: mgt2: could not be queried: ")
     assert json.loads(ask(mgt1, "--json").out) == {
         "log": [{"at": T0 + 9000, "member": "mgt1", "text": "here"}], "complete": False}
     del mgt2.config["hardware"]
     use_released(mgt2, release="0.4.0").start()
     world.settled([mgt1, mgt2])
-    assert "mgt2: could not be asked: its collectived is too old" in ask(mgt1).err
+    assert "mgt2: could not be queried: its collectived is too old" in ask(mgt1).err
 
 
 @pytest.mark.usefixtures("short_leases")

@@ -88,7 +88,7 @@ def test_running_jobs_are_named_and_waited_for(world, members):
 def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(world, members):
     program = world.hardware["mgt2"]
     program.job(MEDIA, "n120", "1", None)
-    assert "mgt2 may be busy, its jobs can't be listed: Unexpected error" in refused(members[0], "drain", "mgt2")
+    assert "mgt2 may be busy; cannot list its jobs: Unexpected error" in refused(members[0], "drain", "mgt2")
     program.process.kill()
     wait_until(lambda: not members[0].ask("status")["members"][1]["confluent"], 60, "the status to know")
     assert "mgt2 is drained" in ok(members[0], "drain", "mgt2")

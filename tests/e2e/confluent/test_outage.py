@@ -117,8 +117,8 @@ def test_a_program_that_hangs_is_ended_before_its_nodes_move(servers):
                 session.receive()
     wait_until(lambda: one.manager("n1") == "mgt1", 30, "the node to move")
     assert not two.program.process.running
-    assert "the guard ends the program" in two.agent.text
-    two.guard.process.wait_for_line("because the agent has found it out of service", 5)
+    assert "the guard will kill the hardware program" in two.agent.text
+    two.guard.process.wait_for_line("because the agent found it out of service", 5)
 
 
 @pytest.mark.slow

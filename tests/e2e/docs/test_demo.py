@@ -31,6 +31,8 @@ def test_the_demo_shows_a_server_that_loses_power():
             page = run("sh", DEMO, build, "--keep", TMPDIR=folder, PATH=path)
             assert page.returncode == 0, page.stdout
             typed = re.findall(r"^\[root@.*", page.stdout, re.MULTILINE)
+            start = page.stdout.split("mgt1 loses power")[0]
+            assert "warning" not in start.lower() and "collective show\nQuorum: True\n" in start, start
             assert len(typed) >= 20 and "etcd" not in "\n".join(typed), "nobody types the word"
             assert re.search(r"(?s)Collective is OK.*Collective is DEGRADED.*\nmgt1 +\S+ +offline .*mgt3 cannot be stopped"
                              r".*mgt2 can be stopped", page.stdout), page.stdout

@@ -231,7 +231,7 @@ def test_the_hook_of_the_manual_keeps_a_list_of_the_nodes(world):
 
     def here(text):
         return "\n".join(text).replace("/usr/local/sbin", home).replace("/run/", home + "/run/").replace(
-            "/etc/confluent/hooks.d", mgt1.path("hooks.d"))
+            "/etc/collective/hooks.d", mgt1.path("hooks.d"))
     script[1:1] = [f"export PATH={home}:$PATH CONFLUENT_HOST={mgt1.socket}"]
     with open(os.open(os.path.join(home, "my-nodes"), os.O_CREAT | os.O_WRONLY, 0o755), "w", encoding="utf-8") as f:
         f.write(here(script) + "\n")

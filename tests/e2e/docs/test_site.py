@@ -81,7 +81,7 @@ def test_consoles_and_monitoring_follow_the_managers_of_the_nodes(site):
         machine.run("systemctl", "start", "prometheus")
         machine.write("/etc/default/collective-hooks", "IPMITOOL_OPTIONS='-C 3'\n")
         machine.shell(of_the_hooks_page("systemctl restart conserver-server"))
-        machine.shell(of_the_hooks_page("systemctl reload prometheus"))
+        machine.shell(of_the_hooks_page("systemctl reload prometheus").replace("/etc/collective/", "/etc/confluent/"))
 
     mgt3.run("nodegroupdefine", "compute")
     mgt3.run("nodegroupattrib", "compute", "collective.managercandidates=mgt1,mgt2", "location.rack=7")

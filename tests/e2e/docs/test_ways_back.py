@@ -175,12 +175,12 @@ def test_the_caches_survive_an_emptied_etcd(new_site, tmp_path, each_etcd):
     define(mgt1)
     assert mgt1.collective("etcdctl", "del", "--prefix", "/confluent/").rc == 0
     for member in members:
-        assert "found a new collective" in finding(member, "removed")["remedy"]
+        assert "create a new collective" in finding(member, "removed")["remedy"]
     assert "dump --without-quorum" in mgt2.collective("invite", "mgt1").err
     assert "--without-quorum" in mgt2.collective("dump", "--unprotected", f"{mgt2.home}/nodes").err
     assert mgt2.collective("dump", "--without-quorum", "--unprotected", f"{mgt2.home}/nodes").rc == 0
     mgt1.restart()
-    assert "found a new collective" in finding(mgt1, "removed")["remedy"]
+    assert "create a new collective" in finding(mgt1, "removed")["remedy"]
 
     guide = Guide(site, tmp_path, members)
     save, forget, found = blocks("etcd was emptied", "trouble.md")
@@ -199,7 +199,7 @@ def test_a_deleted_member_saves_its_cache_without_secrets(world, tmp_path):
     world.etcd.delete(world.key("members/mgt2"))
     assert "Invite it again" in finding(mgt2, "removed")["remedy"]
     dump = ("dump", "--without-quorum", str(tmp_path / "dump"))
-    assert "no secrets are given out" in mgt2.collective(*dump, "--unprotected").err
+    assert "secrets are not available" in mgt2.collective(*dump, "--unprotected").err
     assert mgt2.collective(*dump, "--redact").rc == 0
     assert "n3" in json.loads((tmp_path / "dump" / "main.json").read_text())["nodes"]
 

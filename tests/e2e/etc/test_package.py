@@ -201,7 +201,7 @@ def test_an_upgrade_tests_before_it_restarts(boot, kind):
     machine.shell("mkdir /run/systemd/system/collectived.service.d -p")
     machine.write("/run/systemd/system/collectived.service.d/fail.conf", "[Service]\nExecStartPre=/bin/false\n")
     said, _ = upgrade(machine, kind)
-    assert "the restart has FAILED" in said, said
+    assert "the restart FAILED" in said, said
 
 
 # As much of confluent's packages as the agent meets.
@@ -308,7 +308,7 @@ def test_a_hook_may_do_what_root_may(boot):
     assert re.search(r"manager-gained: /root/gained, .* ok",
                      machine.run("collective", "show", "-v"))
     machine.run("noderemove", "n3")
-    wait_until(lambda: "failed ended with status 3, said no such switch" in machine.run(
+    wait_until(lambda: "failed exited with status 3, said no such switch" in machine.run(
         "collective", "show", "-v"), 15, "the other hook to fail")
     machine.run("systemctl", "stop", "collectived")
     machine.shell("kill -0 $(cat /var/lib/site/background)")

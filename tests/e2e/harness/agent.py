@@ -18,7 +18,7 @@ SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|LeakSanitizer|runtime er
                               r"MemorySanitizer|Assertion .* failed|assertion failed")
 
 # The answer of a member without quorum to a command that changes something.
-NO_QUORUM = ("Collective does not have quorum (no majority of etcd's voters answers: "
+NO_QUORUM = ("Collective does not have quorum (a majority of etcd's voters is unreachable: "
              "collective status shows which are down)\n")
 
 

@@ -60,7 +60,7 @@ SSH = """#!/usr/bin/python3
 import json, socket, sys
 with socket.socket(socket.AF_UNIX) as test:
     test.connect("/run/ssh.sock")
-    stdin = sys.stdin.read() if sys.argv[-1] == "-" else ""
+    stdin = sys.stdin.read() if sys.argv[-1] == "-" or sys.argv[-2] == "join" else ""
     test.sendall(json.dumps([sys.argv[1], " ".join(sys.argv[2:]), stdin]).encode() + b"\\n")
     status, out, err = json.loads(test.makefile().read())
 sys.stdout.write(out)

@@ -67,7 +67,7 @@ def test_the_guard_ends_a_unit_with_all_its_processes(machine):
                        processes(machine, "confluent"), 20, "the program to have been started again")
     assert not set(before) & set(after)
     assert machine.run("systemctl", "show", "-P", "NRestarts", "confluent") == "1\n"
-    assert "confluent.service: ended, with 2 processes" in machine.run("journalctl", "-u", "collectived-guard")
+    assert "confluent.service: killed 2 processes" in machine.run("journalctl", "-u", "collectived-guard")
 
     guard = machine.run("systemctl", "show", "-P", "MainPID", "collectived-guard")
     machine.run("dpkg", "-i", "/root/collective.deb")

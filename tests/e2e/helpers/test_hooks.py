@@ -244,7 +244,7 @@ def test_what_a_hook_writes_that_is_no_text_leaves_show_readable(world):
         hooks.add("leader", r"printf 'Stra\337e \033\377 '; exit 3")
         hooks.add("leader.d/long", r"printf 'a%.0s' 1; printf '\303\244%.0s' $(seq 300); exit 3")
     mgt1, _ = member_with_hooks(world, fill)
-    wait_until(lambda: mgt1.text.count("ended with status 3") == 2, 15, "both to have run")
+    wait_until(lambda: mgt1.text.count("exited with status 3") == 2, 15, "both to have run")
     shown = mgt1.collective("show", "-v")
     assert shown.rc == 0 and shown.err.startswith("mgt1: 2 hooks have failed: "), shown
     assert "Stra?e ??" in shown.out, shown.out
@@ -284,7 +284,7 @@ def test_f46_a_hook_that_misbehaves_does_no_harm(world, bad):
     took = time.monotonic() - began
     if bad != "fails":
         assert took >= 2.5, "the next event waits for the one before it"
-        world_leader.process.wait_for_line("did not end within 3.0s and was stopped", 10)
+        world_leader.process.wait_for_line("timed out after 3.0s and was stopped", 10)
     else:
         world_leader.process.wait_for_line("it does not work", 10)
     with open(f"{hooks.out}/.pid", encoding="ascii") as f:

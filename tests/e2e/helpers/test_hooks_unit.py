@@ -119,12 +119,12 @@ def test_of_a_hook_that_fails_the_last_lines_are_quoted(member):
                   "echo 'no route to the switch' >&2\nexit 3\n")
     found(agent)
     run = wait_until(lambda: last_run(agent, "leader"), 15, "the hook to end")
-    assert run["status"] == 3 and run["error"].endswith("/hooks.d/leader ended with status 3")
+    assert run["status"] == 3 and run["error"].endswith("/hooks.d/leader exited with status 3")
     assert run["output"].splitlines() == [f"step {i}" for i in range(1997, 2001)] + [
         "no route to the switch"]
     line = "step 1997 / step 1998 / step 1999 / step 2000 / no route to the switch"
-    agent.process.wait_for_line(f"ended with status 3; it said: {line}", 10)
-    assert f"failed ended with status 3, said {line}\n" in agent.collective("show", "-v").out
+    agent.process.wait_for_line(f"exited with status 3; output: {line}", 10)
+    assert f"failed exited with status 3, said {line}\n" in agent.collective("show", "-v").out
 
 
 def test_a_hook_that_can_not_be_run_or_is_killed_is_told_as_such(member):
@@ -135,11 +135,11 @@ def test_a_hook_that_can_not_be_run_or_is_killed_is_told_as_such(member):
         f.write("#!/no/such/interpreter\n")
     found(agent)
     run = wait_until(lambda: last_run(agent, "leader"), 15, "the hook to end")
-    assert run["status"] == -1 and "was ended by signal 9" in run["error"]
+    assert run["status"] == -1 and "was killed by signal 9" in run["error"]
     agent.run("nodedefine n1 collective.manager=mgt1")
     run = wait_until(lambda: last_run(agent, "manager-gained"), 15, "the other hook to end")
     assert run["status"] == -1
-    assert "the interpreter that its first line names does not exist" in run["error"]
+    assert "the interpreter in its #! line does not exist" in run["error"]
 
 
 @pytest.mark.parametrize("how", ["deadline", "end", "kill"])
@@ -157,7 +157,7 @@ def test_a_hook_ends_with_its_deadline_and_with_its_agent(member, how):
         agent.kill()
     else:
         wait_until(lambda: last_run(agent, "leader"), 15, "the hook to be ended")
-        agent.process.wait_for_line("did not end within 2.0s and was stopped", 10)
+        agent.process.wait_for_line("timed out after 2.0s and was stopped", 10)
     wait_until(lambda: not any(lives(pid) for pid in read(pids).split()), 10,
                "the hook and what it has started to be gone")
 

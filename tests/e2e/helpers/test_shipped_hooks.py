@@ -179,7 +179,7 @@ def test_consoles_are_where_their_nodes_are_managed(world, run):
     assert "console.method of N9 is not set" in subprocess.run(
         at1.client("N9"), capture_output=True, text=True, check=False, timeout=20).stdout
     refused = by_hand(at2.console, "n1")
-    assert refused.returncode == 1 and "n1 is managed by mgt1, and this is mgt2" in refused.stderr
+    assert refused.returncode == 1 and "n1 is managed by mgt1, not by mgt2" in refused.stderr
 
     mgt1.network("blackhole")
     wait_until(lambda: list(at1.consoles()) == ["no-nodes"], 15, "mgt1 to let go")
@@ -248,7 +248,7 @@ def test_targets_are_where_their_nodes_are_managed(world, run):
     assert targets(port)["mgt2"]["n1"][1]["info_note"] == HURTS
     failed = by_hand(mgt1.path("prometheus"))
     assert failed.returncode == 1, failed
-    assert failed.stderr.splitlines()[-1].endswith("; the targets stay as they were"), failed
+    assert failed.stderr.splitlines()[-1].endswith("; the targets are unchanged"), failed
     with open(f"{mgt1.home}/targets.json", encoding="utf-8") as f:
         assert len(json.load(f)) == 2
 

@@ -37,8 +37,8 @@ def waits_for_room(site, small, disk):
     def logged(text):
         return any(text in member.text for member in site.agents)
     process = small.etcd.process
-    wait_until(lambda: logged("at small is not defragmented: that needs"), 90, "the lack of room to be reported")
-    assert not logged("at small is defragmented")
+    wait_until(lambda: logged("database at small: this needs"), 90, "the lack of room to be reported")
+    assert not logged("defragmenting etcd's database at small")
     size = int(small.etcd.status()["dbSize"])
     disk.empty()
     wait_until(lambda: int(small.etcd.status()["dbSize"]) < size, 90, "the file to shrink", every=0.5)

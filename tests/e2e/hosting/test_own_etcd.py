@@ -298,7 +298,7 @@ def test_a_server_that_is_deleted_may_be_the_only_one_with_the_database(new_site
     offline([mgt2], mgt1)
     answer = mgt2.collective("delete", "mgt1")
     assert (answer.rc, answer.out) == (0, "Successfully deleted mgt1\n")
-    assert "the others still need the etcd on mgt1: leave it on" in answer.err, answer
+    assert "the other members still need the etcd on mgt1: leave it running" in answer.err, answer
     wait_until(lambda: [m["name"] for m in mgt2.raw_show(True)["etcd_members"]] == ["mgt2"], 40,
                "mgt2 alone to have the database")
     load.goes_on()
@@ -328,7 +328,7 @@ def test_the_only_server_that_can_keep_the_database_is_not_deleted(new_site, pro
     mgt1.term()
     offline([mgt2], mgt1)
     answer = mgt2.collective("delete", "mgt1")
-    assert answer.rc == 1 and "mgt1 alone keeps the database" in answer.err, answer
+    assert answer.rc == 1 and "only mgt1 hosts the database" in answer.err, answer
     mgt2.run("nodedefine n1")
 
 

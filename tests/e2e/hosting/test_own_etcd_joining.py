@@ -195,7 +195,7 @@ def test_a_server_without_etcd_joins_and_is_told_what_to_install(new_site):
     mgt2.start()
     answer = mgt2.join(mgt1, token)
     assert answer.rc == 0 and answer.out.endswith("Success\n"), answer
-    assert "mgt2 can't keep the database" in answer.err and "etcd-server" in answer.err
+    assert "mgt2 can't host the" in answer.err and "etcd-server" in answer.err
     site.settled([mgt1, mgt2])
     mgt2.run("nodedefine n1")
 
@@ -208,7 +208,7 @@ def test_a_server_whose_etcd_is_too_old_is_named(new_site):
     answer = mgt2.join(mgt1, token)
     assert answer.rc == 0 and "too old" in answer.err, answer
     site.settled([mgt1, mgt2])
-    wait_until(lambda: "mgt2 can't keep the database" in mgt1.collective("show").err, 20, "show to name mgt2")
+    wait_until(lambda: "mgt2 can't host the" in mgt1.collective("show").err, 20, "show to name mgt2")
 
 
 @pytest.mark.slow
@@ -432,7 +432,7 @@ def test_the_last_voters_are_not_deleted_at_the_same_moment(new_site):
     assert answers[0][0] == 0 and answers[-1][0] == 1 and "the database" in answers[-1][1], answers
     others[0].knows(site.etcd.revision())
     answers = [others[0].collective("delete", name) for name in others[0].raw_show()["offline"]]
-    assert "alone keeps the database" in answers[-1].err, answers
+    assert "hosts the database of this" in answers[-1].err, answers
     wait_until(lambda: len(site.voters()[0]) == 1, 60, "the deleted voters to be removed")
     wait_until(lambda: others[1].on_nodes("nodedefine", "n1").rc == 0, 30, "the collective to go on")
 
@@ -447,7 +447,7 @@ def test_of_three_servers_that_leave_one_after_the_other_the_second_is_refused(n
     answer = mgt1.join(other, tokens[0])
     assert answer.rc == 0, answer
     answer = mgt2.join(other, tokens[1])
-    assert answer.rc == 1 and "mgt3 needs the database that this server keeps" in answer.err, answer
+    assert answer.rc == 1 and "mgt3 needs the etcd voter on this server" in answer.err, answer
     mgt3.run("nodedefine n1")
 
 
@@ -479,7 +479,7 @@ def test_a_join_outlasts_an_etcd_that_the_inviter_still_lists(new_site):
         mgt2.etcd.process.signal(signal.SIGKILL)
         wait_until(lambda: not mgt2.etcd.running, 30, "etcd on mgt2 to end")
         joining = mgt4.spawn("join", mgt2.server, "-i", token)
-        wait_until(lambda: joining.poll() is not None or "asking again" in mgt4.text, 60, "the first attempt")
+        wait_until(lambda: joining.poll() is not None or "a port is closed" in mgt4.text, 60, "the first attempt")
     finally:
         supervisor.cont()
     assert joining.communicate(timeout=120) and joining.returncode == 0

@@ -125,7 +125,7 @@ def test_there_and_back_under_load(moving):
 
     another = site.hosting.new_external()
     site.hosting.configure(members[0], another)
-    refused(members[0], "external", "names another etcd on mgt2, mgt3: remove etcd.endpoints")
+    refused(members[0], "external", "on mgt2, mgt3 specifies a different etcd: remove etcd.endpoints")
     for member in members[1:]:
         site.hosting.configure(member, None)
         member.restart()
@@ -258,7 +258,7 @@ def test_a_member_that_was_offline_asks_the_others(moving):
     mgt3.kill()
     wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], 45, "mgt3 to be offline")
     answer = migrated(mgt1, "builtin", OWN.format("mgt1"))
-    assert answer.err == "mgt3 is offline, and follows when it returns\n"
+    assert answer.err == "mgt3 is offline and will switch over when it returns\n"
     site.cluster = site.hosting.built_in
     site.hosting.externals[0].shut_down()
     site.settled([mgt1, mgt2])
@@ -292,7 +292,7 @@ def test_who_gives_up_goes_on_with_the_present_etcd(moving):
     works(site, members, "early")
     wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
     refused(mgt2, "stop", "is not being moved")
-    refused(mgt1, "external", "uses an external etcd already")
+    refused(mgt1, "external", "already uses an external etcd")
     migrated(mgt1, "builtin", OWN.format("mgt1"))
 
 
@@ -311,13 +311,13 @@ def test_an_etcd_that_does_not_fit_is_refused(moving):
     site = moving(external=False)
     mgt1 = site.agent("mgt1", name="mgt1")
     mgt1.run("nodedefine n1")
-    refused(mgt1, "own", "uses the built-in etcd already")
-    refused(mgt1, "builtin", "uses the built-in etcd already")
-    refused(mgt1, "external", "names no etcd: add etcd.endpoints")
+    refused(mgt1, "own", "already uses the built-in etcd")
+    refused(mgt1, "builtin", "already uses the built-in etcd")
+    refused(mgt1, "external", "does not specify an external etcd: add etcd.endpoints")
     external = site.hosting.new_external()
     site.hosting.configure(mgt1, external)
     external.client.put(site.key("nodes/other/groups"), "")
-    refused(mgt1, "external", "has keys below /confluent/ already")
+    refused(mgt1, "external", "already has keys below /confluent/")
     assert external.client.get(site.key("nodes/other/groups")), "it was left as it was"
     external.client.delete(site.key("nodes/other/groups"))
     external.members[0].kill()
@@ -341,7 +341,7 @@ def test_members_that_would_not_reach_the_etcd_are_named(new_site):
     assert mgt2.join(mgt1, mgt1.invite("mgt2")).rc == 0
     site.settled(members)
     site.wire.between([mgt1.host], [mgt2.host], down=True)
-    refused(mgt1, "own", "mgt2 can't be asked whether it reaches port 13002/tcp of mgt1")
+    refused(mgt1, "own", "cannot ask mgt2 whether it can reach the required port 13002/tcp on mgt1")
     site.wire.heal()
     wait_until(lambda: mgt1.collective("migrate", "own").out == OWN.format("mgt1"), 60, "the members to reach each other")
     site.cluster.members[0].kill()
@@ -364,7 +364,7 @@ def test_an_etcd_that_was_left_is_not_used_again(moving):
     mgt1.restart()
     wait_until(lambda: "collective adopt" in mgt1.collective("show").err, 20, "the other cluster to be noticed")
     mgt1.collective("adopt")
-    wait_until(lambda: "collective.conf names the former one" in mgt1.collective("show").err, 20, "show to tell")
+    wait_until(lambda: "still specifies the old etcd" in mgt1.collective("show").err, 20, "show to tell")
     answer = mgt1.request("create", "/noderange/", {"name": "lost"}, 15)
     assert any("errorcode" in frame for frame in answer), answer
     site.hosting.configure(mgt1, another)

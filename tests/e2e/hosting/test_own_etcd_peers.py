@@ -60,7 +60,7 @@ def test_a_reinstalled_server_with_old_files_asks_the_others(new_site):
     assert site.network.address(99) not in str(field(mgt3, "endpoint"))
     assert {url.split("//")[1].split(":")[0] for url in field(mgt3, "endpoint")} >= {
         site.network.address(1), site.network.address(2)}
-    mgt3.process.wait_for_line("has a newer bundle: this member switches to it", 5)
+    mgt3.process.wait_for_line("has a newer bundle: switching to it", 5)
 
 
 @pytest.mark.takes(25)

@@ -398,9 +398,9 @@ def make_waiting(new_site, tmp_path):
             f.write(text)
     mgt3.use_programs(str(tmp_path))
     answer = mgt3.collective("rescue", "-y", "--lost", "mgt1,mgt2")
-    assert answer.rc == 1 and "the data are restored, but etcd can't be started" in answer.err, answer
+    assert answer.rc == 1 and "the data was restored, but etcd can't be started" in answer.err, answer
     answer = mgt3.collective("rescue")
-    assert answer.rc == 1 and "etcd is started as soon as that is possible" in answer.err, answer
+    assert answer.rc == 1 and "etcd will be started as soon as possible" in answer.err, answer
     return site, mgt1, mgt2, mgt3
 
 

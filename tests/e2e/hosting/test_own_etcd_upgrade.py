@@ -119,7 +119,7 @@ def test_a_boot_does_not_skip_the_step(new_site, latest):
     mgt1.power_off()
     mgt1.power_on()
     shows(mgt1, REMEDY)
-    assert "etcd " + etcd_version(newer) + " runs" not in mgt1.etcd.log[0].text
+    assert "etcd " + etcd_version(newer) + " is running" not in mgt1.etcd.log[0].text
     for program in (latest, newer):
         runs(mgt1, install(mgt1, program))
 

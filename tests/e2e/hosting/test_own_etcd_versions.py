@@ -34,10 +34,10 @@ def test_an_etcd_that_is_two_versions_ahead_does_not_join(new_site):
     mgt2 = site.agent("mgt2", start=False)
     version = install(site, mgt2, "3.6")
     answer = mgt2.start().join(mgt1, token)
-    reason = f"mgt2 can't keep the database of the collective: its etcd {version} is too new"
+    reason = f"mgt2 can't host the collective's database: its etcd {version} is too new"
     assert answer.rc == 0 and reason in answer.err and "install etcd 3.4 or 3.5" in answer.err, answer
     shows(mgt1, reason, "install etcd 3.4 or 3.5")
-    assert "adds etcd on mgt2" not in mgt1.text and not mgt2.etcd.config
+    assert "adding etcd on mgt2" not in mgt1.text and not mgt2.etcd.config
 
     version = install(site, mgt2, "3.5")
     site.wait_voters(1, 1)
@@ -51,7 +51,7 @@ def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(
     mgt1.run("nodedefine n1")
     former = mgt1.etcd.process
     version = install(site, mgt1, "3.6")
-    reason = f"etcd {version} is too new for the data, which were written by etcd 3.4: install etcd 3.5"
+    reason = f"etcd {version} is too new for the data, which was written by etcd 3.4: install etcd 3.5"
     shows(mgt1, reason)
     assert former.running
 
@@ -62,7 +62,7 @@ def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(
     mgt1.power_off()
     mgt1.power_on()
     shows(mgt1, reason)
-    assert f"etcd {version} runs" not in mgt1.etcd.log[0].text
+    assert f"etcd {version} is running" not in mgt1.etcd.log[0].text
 
     runs(mgt1, install(site, mgt1, "3.5"))
     wait_until(mgt1.has_quorum, 30, "quorum")
@@ -79,11 +79,11 @@ def test_the_data_and_the_supervisor_of_release_0_2_are_protected_too(new_site):
     use_released(mgt1, False).restart()
     version = install(site, mgt1, "3.6")
     shows(mgt1, f"mgt1: its etcd {version} is too new")
-    assert former.running and "etcd is restarted" not in mgt1.text
+    assert former.running and "restarting etcd" not in mgt1.text
     mgt1.power_off()
     mgt1.power_on()
-    shows(mgt1, f"etcd {version} is too new for the data, which were written by etcd 3.4")
-    assert f"etcd {version} runs" not in mgt1.etcd.log[0].text
+    shows(mgt1, f"etcd {version} is too new for the data, which was written by etcd 3.4")
+    assert f"etcd {version} is running" not in mgt1.etcd.log[0].text
 
 
 @pytest.mark.takes(25)
@@ -95,7 +95,7 @@ def test_one_of_three_voters_is_not_restarted_two_versions_ahead(new_site):
     mgt3.etcd.process.signal(signal.SIGKILL)
     wait_until(lambda: "too new for the data" in mgt3.etcd.log[0].text, 20, "the supervisor to refuse the program")
     shows(mgt2, f"mgt3: etcd {version} is too new for the data")
-    assert f"etcd {version} runs" not in mgt3.etcd.log[0].text
+    assert f"etcd {version} is running" not in mgt3.etcd.log[0].text
     mgt1.run("nodedefine n1")
     runs(mgt3, install(site, mgt3, "3.5"))
     site.wait_voters(3)
@@ -111,7 +111,7 @@ def test_upgrades_in_quick_succession_wait_for_the_log_and_do_not_go_back(new_si
     version = install(site, mgt1, "3.7")
     assert not os.listdir(mgt1.etcd_path("data", "member", "snap"))[1:], "etcd has made no snapshot yet"
     runs(mgt1, version, 300)
-    assert "they are being replaced by a snapshot" in mgt1.text
+    assert "replacing them with a snapshot" in mgt1.text
     assert [name for name in os.listdir(mgt1.etcd_path("data", "member", "snap")) if name.endswith(".snap")]
     assert mgt1.run("nodelist") == "n1\n"
     shows(mgt1, f"etcd {install(site, mgt1, '3.5')} is too old for the data")
@@ -129,13 +129,13 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(new_
     mgt2.loses_quorum()
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
-    starts = mgt2.etcd.log[0].text.count(" runs (process")
+    starts = mgt2.etcd.log[0].text.count(" is running (process")
     # with a tool, it is the supervisor that refuses
     os.symlink("/bin/false", os.path.join(relabelled(site, "3.6")[0], "etcdutl"))
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
     mgt2.install("default")
-    wait_until(lambda: mgt2.etcd.log[0].text.count(" runs (process") > starts, 30, "the former etcd")
+    wait_until(lambda: mgt2.etcd.log[0].text.count(" is running (process") > starts, 30, "the former etcd")
     wait_until(lambda: "too new" not in mgt2.collective("show").err, 30, "the error to go, also without quorum")
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 0, answer
@@ -177,9 +177,9 @@ def test_failed_attempts_are_paused_and_reported_and_push_out_no_data(new_site):
     mgt2.use_programs(wrapped(site, "panics", f"""[ "$1" = --version ] || {{
         mkdir -p {mgt2.etcd_path("data", "member", "wal", "0.wal")}; echo 'panic: unknown entry'; exit 2; }}"""))
     assert mgt2.start().join(mgt1, token).rc == 0
-    shows(mgt1, "mgt2: its etcd has failed to join 2 times, and pauses for 15 s", "unknown entry")
+    shows(mgt1, "mgt2: its etcd failed to join 2 times and is paused for 15 s", "unknown entry")
     wait_until(lambda: len(archived(mgt2)) == 5, 20, "the data of both attempts")
-    assert archived(mgt2)[:3] == real and mgt1.text.count("adds etcd on mgt2") == 2
+    assert archived(mgt2)[:3] == real and mgt1.text.count("adding etcd on mgt2") == 2
     mgt2.install("default")
     mgt2.restart()
     site.wait_voters(1, 1)
@@ -213,5 +213,5 @@ def test_a_migration_does_not_add_a_server_that_is_two_versions_ahead(new_site):
     answer = mgt1.collective("migrate", "own")
     assert answer.rc == 0, answer
     site.cluster = site.hosting.built_in
-    shows(mgt1, f"mgt2 can't keep the database of the collective: its etcd {version} is too new")
-    assert "adds etcd on mgt2" not in mgt1.text
+    shows(mgt1, f"mgt2 can't host the collective's database: its etcd {version} is too new")
+    assert "adding etcd on mgt2" not in mgt1.text

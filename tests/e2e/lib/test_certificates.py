@@ -84,7 +84,7 @@ def test_a_certificate_that_is_not_the_collectives_is_replaced(world):
     run(["openssl", "req", "-x509", "-key", mgt1.path("privkey.pem"), "-days", "30",
          "-subj", "/CN=mgt1", "-out", mgt1.path("srvcert.pem")])
     mgt1.start()
-    wait_until(lambda: "not the collective's" in mgt1.text, 10, "the reason in the log")
+    wait_until(lambda: "not issued by the collective's CA" in mgt1.text, 10, "the reason in the log")
     assert mgt1.raw_show(True)["certificate"]["not_after"] > time.time() + 300 * 86400
 
 

@@ -90,7 +90,7 @@ def test_sighup_reloads_what_can_be_reloaded_and_says_what_can_not(world):
 def test_the_log_level_of_one_module_changes_while_it_runs(world):
     (mgt1,) = world.collective(1)
     answer = mgt1.collective("log", "nosuch", "debug")
-    assert answer.rc == 1 and "is not a module (expected all, accounts, agent," in answer.err, answer
+    assert answer.rc == 1 and "unknown module 'nosuch' (expected all, accounts, agent," in answer.err, answer
     assert mgt1.collective("log", "etcd", "loud").rc == 1
     answer = mgt1.collective("log", "etcd", "debug")
     assert (answer.rc, answer.out) == (0, "Log level of etcd is debug\n"), answer

@@ -84,7 +84,7 @@ def test_a_start_does_not_wait_for_the_name_service(world, host):
     mgt1.process.wait_for_line("the name service has not answered yet", 5)
     since = len(mgt1.process.lines)
     assert mgt1.term() == 0, "it does not wait at its end either"
-    assert "the name service" not in "\n".join(t for _, t in mgt1.process.lines[since:])
+    assert "name service" not in "\n".join(t for _, t in mgt1.process.lines[since:])
 
 
 @pytest.mark.needs("root")
@@ -110,7 +110,7 @@ def test_a_group_that_is_not_there_is_told_and_keeps_nobody_from_starting(world)
     mgt1.config["api"] = {"read_group": "nosuchgroup"}
     mgt1.restart()
     mgt1.process.wait_for_line(
-        "there is no group 'nosuchgroup' on this system (groupadd nosuchgroup)", 5)
+        "group 'nosuchgroup' does not exist on this system (groupadd nosuchgroup)", 5)
     wait_until(mgt1.is_active, 15, "it to be active")
 
 

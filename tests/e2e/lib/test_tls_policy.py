@@ -78,7 +78,7 @@ def test_remote_commands_obey_the_cipher_list(new_site, each_etcd, policy):
     for text in ("[security]\ncipher_list = AES265\n", f"\ufeff[security]\ncipher_list = {AES_256}\n"):
         settings.write_text(text, "utf-8")
         assert not accepted(server.agent), text
-    server.process("bridge").wait_for_line("correct cipher_list 'AES265'", DEADLINE)
+    server.process("bridge").wait_for_line("invalid cipher_list 'AES265'", DEADLINE)
 
 
 def test_the_suite_of_a_former_release_is_accepted_until_its_upgrade(new_site, policy):

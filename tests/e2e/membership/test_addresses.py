@@ -297,7 +297,7 @@ def test_each_failure_of_a_join_has_its_own_remedy(new_site):
     fails("this server has no route to that address", server="10.99.0.1")
     fails("no server answers at that address", server="10.88.0.11")
     firewall(mgt1, "input", "tcp dport 13001 reject with tcp reset")
-    fails("nothing listens on that port, or a firewall rejects", rule=True)
+    fails("nothing is listening on that port, or a firewall rejects", rule=True)
     firewall(mgt2, "input", "tcp dport 13003 reject with icmpx admin-prohibited")
     fails("a firewall rejects the connection; on this server: ", rule=True)
     firewall(mgt1, "input", 'iifname != "lo" tcp dport 13002 drop')
@@ -307,7 +307,7 @@ def test_each_failure_of_a_join_has_its_own_remedy(new_site):
     on(mgt2, "ip", "neighbour", "add", "proxy", "10.88.0.9", "dev", "second")
     firewall(mgt2, "postrouting", "tcp dport 13001 snat ip to 10.88.0.9", "nat")
     firewall(mgt1, "output", "ip daddr 10.88.0.2 tcp dport 13001-13003 reject")
-    fails("arrives from 10.88.0.9, which is not its address", server="10.88.0.1")
+    fails("has the source address 10.88.0.9, which is not its address", server="10.88.0.1")
     # an inviter behind NAT
     firewall(mgt2, "output", "ip daddr 10.88.0.8 dnat ip to 10.88.0.1", "nat")
     firewall(mgt1, "input", 'iifname != "lo" tcp dport 13002-13003 reject')
@@ -368,4 +368,4 @@ def test_a_member_that_joins_elsewhere_says_what_it_waits_for(new_site):
     with mgt2.spawn("join", mgt1.server, "-i", token) as command:
         line = command.stderr.readline()
         command.kill()
-    assert line == "Waiting for the present collective to regain its quorum, or to count as lost (at most 65 s)\n"
+    assert line == "Waiting for the current collective to regain quorum, or to be considered lost (at most 65 s)\n"

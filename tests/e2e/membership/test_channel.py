@@ -98,8 +98,8 @@ def test_a_deleted_member_is_cut_off(members, world):
         with pytest.raises(Closed):
             while True:
                 session.receive()
-    assert "mgt1 knows no member with the key of this server: it was deleted" in power(members[2], "n1")
-    assert "its key is not that of a member" in connections(members[0])["error"]
+    assert "mgt1 does not recognize this server as a member: it was deleted" in power(members[2], "n1")
+    assert "its key does not belong to any member" in connections(members[0])["error"]
     members[0].process.wait_for_line("refused a connection from 127.0.0.1:", 5)
     world.settled(members[:2])
 
@@ -116,7 +116,7 @@ def test_a_member_of_release_0_1_0(members, world):
     assert new.join(old, old.invite("mgt5")).rc == 0
     world.settled([*members, old, new])
     manage([*members, old])
-    assert "collectived on mgt4 is too old for requests of other members: upgrade it" in power(members[0], "n4")
+    assert "collectived on mgt4 is too old to accept requests from other members: upgrade it" in power(members[0], "n4")
     assert power(members[0], "n2") == "on"
     assert old.request("retrieve", "/nodes/n1/power/state")[0]["errorcode"] == 404
     released.use_released(old, False).restart()

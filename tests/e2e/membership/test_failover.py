@@ -159,7 +159,7 @@ def test_orphans_are_told_everywhere_and_taken_when_a_candidate_returns(site3):
     wait_until(lambda: mgt1.raw_show().get("orphaned") == 4, SOON, "four orphans")
     answer = mgt1.collective("show")
     assert answer.rc == 0
-    assert "4 nodes are orphaned: none of their candidates is active, such as n1 (collective.manager=" \
+    assert "4 nodes are orphaned: none of their candidates is active; for example, node n1 (collective.manager=" \
         in answer.err
     assert mgt1.raw_show(True)["orphans"] == ["n1", "n2", "n3", "n4"]
     lines = mgt1.collective("show", "-v").out.splitlines()

@@ -240,7 +240,7 @@ def test_the_log_names_who_comes_and_goes_once(world):
     assert mgt1.collective("delete", "mgt3").rc == 0
     for agent in (mgt1, mgt2):
         agent.process.wait_for_line("registry: mgt3 is no longer a member", 5)
-        for line in ("registry: mgt3 is a member now", "registry: mgt3 is active",
+        for line in ("registry: mgt3 is now a member", "registry: mgt3 is active",
                      "warning: registry: mgt3 is offline"):
             assert agent.text.count(line) == 1, agent.text
 
@@ -252,10 +252,10 @@ def test_a_lease_that_can_not_be_kept_is_logged_and_no_blank_line_of_show(world)
     os.remove(os.path.join(mgt1.state_dir, "lease"))
     os.mkdir(os.path.join(mgt1.state_dir, "lease"))
     mgt1.start()
-    mgt1.process.wait_for_line("warning: state: the lease can't be kept for a restart", 5)
+    mgt1.process.wait_for_line("warning: state: cannot save the lease for the next start", 5)
     assert "\n\n" not in "\n" + mgt1.collective("show").err
     wait_until(mgt1.is_active, 15, "mgt1 to be active again")
-    assert "can be written again" not in mgt1.text, "the other files of the folder say nothing about it"
+    assert "is writable again" not in mgt1.text, "the other files of the folder say nothing about it"
 
 
 def test_a_member_that_is_called_otherwise_is_told_its_name(world):

@@ -38,7 +38,7 @@ def test_a_missing_second_candidate_is_told_before_the_manager_dies(world):
     mgt1.run("nodedefine n1-n3 collective.manager=mgt2 collective.managercandidates=mgt2,mgt3")
     mgt1.run("nodedefine n4 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
     mgt3.kill()
-    text = ("3 nodes can't fail over: their other candidates are offline or not set, such as n1 "
+    text = ("3 nodes can't fail over: their other candidates are offline or not set; for example, node n1 "
             "(collective.manager=mgt2; collective.managercandidates=mgt2,mgt3)")
     wait_until(lambda: f"{text} (collective plan --without mgt2)\n" in mgt1.collective("show").err,
                20, "the missing candidate to be told")
@@ -57,10 +57,10 @@ def test_nodes_without_candidates_are_told_and_are_no_alarm(world):
     mgt1, _ = world.collective(2)
     mgt1.run("nodedefine n1 collective.manager=mgt1")
     wait_until(lambda: mgt1.collective("show").err ==
-               "1 node has a manager and no candidates: nobody would take it over: n1 (collective.manager=mgt1) "
+               "1 node has a manager but no candidates, and would not fail over: n1 (collective.manager=mgt1) "
                "(collective plan --without mgt1)\n", 10, "it to be told")
-    assert check(mgt1) == (0, "COLLECTIVE OK - 1 node has a manager and no candidates: "
-                              "nobody would take it over: n1 (collective.manager=mgt1)" + ONE_ETCD)
+    assert check(mgt1) == (0, "COLLECTIVE OK - 1 node has a manager but no candidates, "
+                              "and would not fail over: n1 (collective.manager=mgt1)" + ONE_ETCD)
 
 
 def test_candidates_that_can_not_be_used_are_an_alarm(world):
@@ -68,8 +68,8 @@ def test_candidates_that_can_not_be_used_are_an_alarm(world):
     mgt1.run("nodedefine n1-n2 collective.manager=mgt1 collective.managercandidates=mgt[1-3")
     row = wait_until(lambda: about(mgt1).get("unusable_candidates"), 10, "it to be told")
     assert check(mgt1)[0] == 1
-    assert row["text"].startswith("2 nodes have candidates that can't be used, so that nobody "
-                                  "would take them over: collective.managercandidates of n1: ")
+    assert row["text"].startswith("2 nodes have invalid candidates and "
+                                  "would not fail over: collective.managercandidates of n1: ")
     assert "no_candidates" not in about(mgt1)
 
 
@@ -90,14 +90,14 @@ def test_nodes_that_wait_are_told_with_the_time(world):
     world.settled([mgt1, mgt2])
     mgt1.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
     mgt2.kill()
-    wait_until(lambda: re.search(r"1 node has a manager that is gone, and waits for another one: n1 "
+    wait_until(lambda: re.search(r"1 node has lost its manager, and is waiting for a new one: n1 "
                                  r"\(collective.manager=mgt2; collective.managercandidates=mgt1,mgt2\) until "
                                  r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d \S+ \(collective show -v\)\n",
                                  mgt1.collective("show").err), 20, "it to be told until when")
     assert check(mgt1)[0] == 1
     assert mgt1.collective("pause").rc == 0
     rc, line = check(mgt1)
-    assert rc == 2 and "1 node has a manager that is gone, and automatic moves are paused" in line
+    assert rc == 2 and "1 node has lost its manager, and automatic moves are paused" in line
 
 
 @pytest.mark.parametrize("named", [True, False], ids=["endpoint", "member_list"])
@@ -113,14 +113,14 @@ def test_a_dead_etcd_is_told(world3, named):
     wait_until(mgt1.is_active, 15, "mgt1 to be active")
     victim.kill()
     wait_until(lambda: "etcd" in about(mgt1), 45, "the dead etcd to be told")
-    wait_until(lambda: f"an etcd member does not answer: {victim.name} ("
+    wait_until(lambda: f"an etcd member is not responding: {victim.name} ("
                in about(mgt1).get("etcd", {}).get("text", ""), 45, "it to be named")
     assert about(mgt1)["etcd"]["level"] == "warning"
     assert mgt1.raw_show()["quorum"] is True
-    assert "does not answer" in mgt1.collective("show").err
+    assert "is not responding" in mgt1.collective("show").err
     victim.start()
     wait_until(lambda: "etcd" not in about(mgt1), 45, "it to be back")
-    mgt1.process.wait_for_line("all etcd members answer again", 10)
+    mgt1.process.wait_for_line("all etcd members are responding again", 10)
 
 
 def test_secrets_in_clear_are_told(world):
@@ -128,7 +128,7 @@ def test_secrets_in_clear_are_told(world):
     mgt1.run("nodedefine n1")
     world.etcd.put(world.key("nodes/n1/secret.hardwaremanagementpassword"), "calvin")
     wait_until(lambda: mgt1.collective("show").err ==
-               "1 secret is in etcd in clear (collective secret seal)\n", 10, "it to be told")
+               "1 secret is stored unencrypted in etcd (collective secret seal)\n", 10, "it to be told")
 
 
 def test_who_can_not_be_asked_is_critical(world):
@@ -136,7 +136,7 @@ def test_who_can_not_be_asked_is_critical(world):
     rc, line = check(gone)
     assert rc == 2 and line.startswith("COLLECTIVE CRITICAL - ") and "collectived" in line
     gone.start()
-    assert check(gone) == (0, "COLLECTIVE OK - gone is in no collective, and has no database yet; "
+    assert check(gone) == (0, "COLLECTIVE OK - gone is not in a collective and has no database yet; "
                               "it is not redundant: there is only one server")
     page = gone.collective("show", "--check", "--json")
-    assert page.rc == 2 and "--check can't be combined" in page.err
+    assert page.rc == 2 and "--check cannot be used with" in page.err

@@ -43,9 +43,9 @@ def test_what_the_next_start_needs(new_site, tmp_path):
         for fault, wanted, words in (
                 (content(mgt2.path("cfg", "collective"), lambda b: b[:len(b) // 2]), "files", "cfg/collective"),
                 (content(mgt2.config_file, lambda b: b + b"member: {"), "config_invalid", "collective.conf:"),
-                (content(mgt2.path("privkey.pem"), lambda _: first.backup()["privkey.pem"]), "files", "not its key"),
+                (content(mgt2.path("privkey.pem"), lambda _: first.backup()["privkey.pem"]), "files", "member's key"),
                 (option(mgt2, "member", "name", "mtg2"), "config_invalid", "member.name is mtg2"),
-                (option(mgt2, "paths", "etcd_dir", mgt2.path("elsewhere")), "files", "elsewhere/data are missing"),
+                (option(mgt2, "paths", "etcd_dir", mgt2.path("elsewhere")), "files", "elsewhere/data is missing"),
                 (option(mgt2, "member", "address", "192.0.2.77"), "config_invalid", "can't listen at 192.0.2.77"),
                 (option(mgt2, "etcd", "peer_port", taken.getsockname()[1]), "config_invalid", "etcd.peer_port"),
                 (moved(os.path.join(mgt2.home, "bin")), "etcd_server", "is missing or not executable")):

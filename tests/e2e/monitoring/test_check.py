@@ -191,7 +191,7 @@ def test_services_are_asked_what_a_node_asks(dep):
     one.agent.run("noderemove pxe")
     expect_finding("web_server", report, "mgt1", "refused")
     expect_finding("tftp", report, "mgt1", "port 69")
-    expect_finding("web_server", report, "mgt2", "/confluent-api/ gives status 503")
+    expect_finding("web_server", report, "mgt2", "/confluent-api/ returns status 503")
     expect_finding("tftp", report, "mgt2", "ipxe.efi")
     expect_finding("web_certificate", report, "mgt3", three.agent.host.ip)
     assert len(report["findings"]) == 5

@@ -98,7 +98,7 @@ def test_clocks_and_certificates(two):
     clock.set_wall(350 * DAY)
     wait_until(lambda: "can't be renewed" in wait_finding(mgt1, "certificate", "mgt2")["text"], 30, "the error")
     clock.set_wall(21 * 365 * DAY)
-    assert "has expired on" in wait_finding(mgt1, "authority", "mgt2")["text"]
+    assert "expired on" in wait_finding(mgt1, "authority", "mgt2")["text"]
     os.rmdir(certificate)
     clock.set_wall(0)
     assert mgt2.collective("gencert").rc == 0
@@ -301,7 +301,7 @@ def test_faults_around_the_built_in_etcd_in_real_time(new_site):
         wait_until(reported, 30, "all faults to be reported")
     finally:
         os.kill(supervisor.pid, signal.SIGCONT)
-    assert "port 13003/tcp of the etcd on mgt2" in wait_finding(mgt2, "etcd_port", "mgt1")["text"]
+    assert "port 13003/tcp of etcd on mgt2" in wait_finding(mgt2, "etcd_port", "mgt1")["text"]
     remedy = wait_finding(mgt2, "member_port", "mgt1")["remedy"]
     assert "on mgt2: " in remedy and "13001" in remedy
     nft(mgt2, "insert rule inet filter input tcp dport { 13001, 13002, 13003 } accept")

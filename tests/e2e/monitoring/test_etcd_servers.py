@@ -95,7 +95,7 @@ def test_two_servers_that_reach_only_the_leader(new_site):
     world.wire.between([e3.host], [e2.host], down=True)
     # etcd 3.5 takes minutes to give up a connection that exists.
     e3.restart()
-    wait_no(first, "does not reach e")
+    wait_no(first, "cannot reach e")
     world.wire.heal()
     wait_yes(first)
 
@@ -109,7 +109,7 @@ def test_the_members_on_two_servers_notice_the_broken_link_before_etcd_does(new_
     wait_yes(first)
     world.wire.between([e3.host], [e2.host], down=True)
     assert can_stop(first).rc == 1
-    wait_no(first, "does not reach")
+    wait_no(first, "cannot reach")
 
 
 @pytest.mark.takes(15)
@@ -178,4 +178,4 @@ def test_a_server_that_was_restored_from_an_older_snapshot_than_the_others(world
     cluster.start()
     first, _ = pair(world3, [e1, e2])
     assert can_stop(first).rc == 1
-    wait_no(first, "e3 has other data than the cluster")
+    wait_no(first, "e3 has diverged from the cluster")

@@ -99,7 +99,7 @@ def test_an_external_etcd_counts_where_it_has_the_name_of_a_member(world3):
     name = world3.cluster.members[0].name
     first, token = world3.found(name)
     mgt2 = world3.agent("mgt2")
-    screen(mgt2, "is in no collective")
+    screen(mgt2, "is not in a collective")
     assert mgt2.join(first, token).rc == 0
     first.run(f"nodedefine n1 collective.manager={name} collective.managercandidates={name},mgt2")
     assert "quorum would hold with 2 of 3 voters" in allows(first, name)

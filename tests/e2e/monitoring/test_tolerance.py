@@ -53,7 +53,7 @@ def test_the_server_between_two_that_do_not_reach_each_other_must_stay(new_site)
     wait_tolerated(mgt1, 0, "it can lose no further server")
     assert "quorum would be lost" in mgt1.collective("plan", "--without", "mgt1").out
     deleted = mgt2.collective("delete", "mgt1")
-    assert deleted.rc == 1 and "does not reach" in deleted.err, deleted
+    assert deleted.rc == 1 and "cannot reach" in deleted.err, deleted
     lab.wire.heal()
     wait_tolerated(mgt1, 1)
     wait_yes(mgt1, "mgt1")

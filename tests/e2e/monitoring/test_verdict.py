@@ -46,7 +46,7 @@ def test_nodes_without_a_manager_are_not_ok_unless_that_is_accepted(pair):
     mgt1.run("nodedefine n1-n20 collective.managercandidates=mgt1,mgt2,mtg3")
     mgt1.run("nodedefine b1 bmc=10.0.0.1")
     mgt1.run("nodeattrib n1-n4 collective.manager=mgt1")
-    wait_check(mgt2, 1, "WARNING - 17 nodes have candidates or a BMC, but no manager, such as b1; "
+    wait_check(mgt2, 1, "WARNING - 17 nodes have candidates or a BMC, but no manager; for example, node b1; "
                         "20 nodes name a candidate that is not a member: mtg3, in n1")
     assert mgt2.ask("status")["unmanaged"] == 17
     assert wait_finding(mgt2, "unknown_candidates")["level"] == "notice"
@@ -55,8 +55,8 @@ def test_nodes_without_a_manager_are_not_ok_unless_that_is_accepted(pair):
     wait_check(mgt2, 0, "OK - mgt1 leads, 2 members are active; it is not redundant: .*; 2 findings are silenced")
     assert wait_finding(mgt2, "unmanaged")["silenced"] and mgt2.collective("show").err == ""
     silence(mgt2, "unmanged")
-    error = "names 'unmanged', which is no finding; is it 'unmanaged'?"
-    mgt2.process.wait_for_line("which is no finding", 10)
+    error = "unknown finding 'unmanged' (did you mean 'unmanaged'?)"
+    mgt2.process.wait_for_line("unknown finding", 10)
     tested = subprocess.run([mgt2.program, "-t", "-c", mgt2.config_file], capture_output=True, text=True, check=False)
     assert tested.returncode == 1 and "status.silence" in tested.stderr and error in tested.stderr, tested
     silence(mgt2, "")
@@ -121,7 +121,7 @@ def test_nobody_leads_is_critical(world):
     world.settled([mgt1, mgt2])
     mgt1.term()
     wait_finding(mgt2, "no_leader")
-    wait_check(mgt2, 2, "CRITICAL - nobody leads, so no node fails over.*")
+    wait_check(mgt2, 2, "CRITICAL - there is no leader, so nodes can't fail over.*")
 
 
 @pytest.mark.takes(60)

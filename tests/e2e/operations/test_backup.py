@@ -199,7 +199,7 @@ def test_redacted_and_without_keys(source, target, folder, tmp_path):
     assert node["secret.hardwaremanagementpassword"] == {"cryptvalue": "*REDACTED*"}
     got = collective(target, "restore", folder, rc=1)
     assert "node n1: crypted.rootpassword: the hash was redacted" in got.err
-    assert got.err.endswith("the backup has 3 problems, and nothing was written\n")
+    assert got.err.endswith("the backup has 3 problems; nothing was written\n")
     assert target.run("nodelist") == ""
     got = collective(target, "restore", folder, "--without-secrets")
     assert got.err == "3 secrets and hashes were left out\n"
@@ -229,7 +229,7 @@ def test_a_backup_is_not_overwritten_by_mistake(source, folder):
     got = collective(source, "dump", folder + "2", rc=1)
     assert "choose how to store the secrets" in got.err
     got = collective(source, "dump", folder + "2", "--redact", "--unprotected", rc=1)
-    assert "exclude each other" in got.err
+    assert "cannot be used together" in got.err
 
 
 def test_into_a_collective_that_has_nodes(source, target, folder):
@@ -237,7 +237,7 @@ def test_into_a_collective_that_has_nodes(source, target, folder):
     target.run("nodegroupdefine mine")
     target.run("nodedefine n1,n7 groups=mine location.row=old")
     got = collective(target, "restore", folder, rc=1)
-    assert got.err.startswith("the collective has 2 nodes and 1 group already: --merge overwrites")
+    assert got.err.startswith("the collective already has 2 nodes and 1 group: --merge overwrites")
     collective(target, "restore", folder, "--merge")
     assert target.run("nodelist") == "n1\nn2\nn3\nn7\n"
     assert target.run("nodeattrib n1 location.row") == "n1: location.row:\n"
@@ -248,7 +248,7 @@ def test_into_a_collective_that_has_nodes(source, target, folder):
     assert target.run("nodelist") == "n1\nn2\nn3\n"
     assert "mine" not in target.run("nodegrouplist")
     got = collective(target, "restore", folder, "--replace", "--merge", rc=1)
-    assert "exclude each other" in got.err
+    assert "cannot be used together" in got.err
 
 
 @pytest.mark.parametrize("name", ["main.json", "keys.json"])
@@ -273,14 +273,14 @@ def test_all_problems_are_told_and_nothing_is_written(target, folder):
         "nodegroups": {"rack1": {"noderange": {"value": "n1"}, "location.u": {"value": "1"}}}})
     got = collective(target, "restore", folder, rc=1)
     lines = got.err.splitlines()
-    assert lines[-1] == f"the backup has {len(lines) - 1} problems, and nothing was written"
-    for text in ("group rack1: a group with a noderange has no other attributes",
-                 '"n/2" is not a valid node name', "node n1: there is no attribute no.such",
-                 "node n1: there is no group nogrp", "node n1: it lists group rack1",
+    assert lines[-1] == f"the backup has {len(lines) - 1} problems; nothing was written"
+    for text in ("group rack1: a group with a noderange cannot have other attributes",
+                 '"n/2" is not a valid node name', "node n1: unknown attribute no.such",
+                 "node n1: there is no group nogrp", "node n1: cannot be added to group rack1",
                  "node n3: expected an object", "node n4: groups: expected a list, found a string",
-                 "node n4: location.u: expected an object", "node n5: there is no attribute ../x",
+                 "node n4: location.u: expected an object", "node n5: unknown attribute ../x",
                  "node n5: location.u: its value is an array",
-                 "node n5: secret.ipmikg: the secret is not in the form that this program writes",
+                 "node n5: secret.ipmikg: the secret is not in the format that this program writes",
                  "node n5: crypted.rootpassword: the hashvalue is not a hash",
                  "node n5: id.index is not a number", "node n5: location.row: it has neither value",
                  "node n6: location.u: its value is a number"):
@@ -294,7 +294,7 @@ def test_all_problems_are_told_and_nothing_is_written(target, folder):
         assert "main.json" in got.err, why
     save(folder, {"nodes": {"n1": {"groups": []}}, "nodegroups": {"g": {"nodes": ["n1", "n2", 3]}}})
     got = collective(target, "restore", folder, rc=1)
-    assert "group g: it lists node n1, which does not list it in its groups\n" in got.err
+    assert "group g: node n1 is listed, but its groups attribute lacks this group\n" in got.err
     got = collective(target, "restore", folder + "-nowhere", rc=1)
     assert "No such file" in got.err
 
@@ -336,13 +336,13 @@ def restore_step(member, step, **message):
 
 def test_hostile_requests_are_refused_and_leave_nothing(source, target):
     for message, why in (
-            ({"step": "commit", "session": "x"}, "not under way any more"),
-            ({"step": "add", "session": "x", "kind": "node", "objects": []}, "not under way"),
+            ({"step": "commit", "session": "x"}, "no longer in progress"),
+            ({"step": "add", "session": "x", "kind": "node", "objects": []}, "no longer in progress"),
             ({"step": "undo"}, "'step' must be"), ({}, "'step' is missing"),
             ({"step": "begin", "mode": "all"}, "'mode' must be"),
             ({"step": "begin", "mode": 1}, "expected a string"),
             ({"step": "begin", "keys": {"cryptkey": 1}}, "expected a string"),
-            ({"step": "begin", "keys": {"cryptkey": "!!!", "collective": "a/b"}}, "not in the form"),
+            ({"step": "begin", "keys": {"cryptkey": "!!!", "collective": "a/b"}}, "unrecognized format"),
             ({"step": "begin", "keys": []}, "keys.json")):
         assert why in target.ask("restore", **message)["error"], message
     for message, why in (({"keys": "all"}, "'keys' must be"), ({"keys": "password"}, "'password'"),
@@ -362,14 +362,14 @@ def test_hostile_requests_are_refused_and_leave_nothing(source, target):
                      objects=[{"name": n, "entry": {}} for n in names])
     answer = restore_step(target, "commit", session=session)
     assert answer["problems"] == [
-        "node n1: it comes after n2, but names must be sorted bytewise",
-        "node n1: it comes after n2, but names must be sorted bytewise"]
-    assert "not under way" in restore_step(target, "commit", session=session)["error"]
+        "node n1: listed after n2, but names must be sorted bytewise",
+        "node n1: listed after n2, but names must be sorted bytewise"]
+    assert "no longer in progress" in restore_step(target, "commit", session=session)["error"]
 
     # a second upload takes the place of the first
     first = restore_step(target, "begin")["session"]
     second = restore_step(target, "begin")["session"]
-    assert "not under way" in restore_step(target, "add", session=first, kind="node",
+    assert "no longer in progress" in restore_step(target, "add", session=first, kind="node",
                                            objects=[])["error"]
     assert restore_step(target, "commit", session=second)["status"] == \
         "restored 0 nodes and 0 groups"

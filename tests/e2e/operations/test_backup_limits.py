@@ -122,7 +122,7 @@ def test_the_largest_user_and_the_most_users(world, tmp_path):
     write(member, "create", "/users/", {"name": "other", "role": "Monitor"})
     users = {"u" * 128: largest, **{f"u{i}": {"role": "Monitor"} for i in range(ACCOUNTS_MAX - 1)}}
     save(tmp_path / "full", {"nodes": {}, "users": users})
-    assert "there is room for 4096" in collective(member, "restore", str(tmp_path / "full"), "--merge", rc=1).err
+    assert "the limit of 4096" in collective(member, "restore", str(tmp_path / "full"), "--merge", rc=1).err
     assert "4096 users and 0 user groups, deleted 1 other" in collective(
         member, "restore", str(tmp_path / "full"), "--replace").out
     collective(member, "dump", str(tmp_path / "after"), "--skipkeys")

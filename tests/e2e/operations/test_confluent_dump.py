@@ -101,8 +101,8 @@ def test_a_dump_of_confluentdbutil_whose_secrets_do_not_open(target, folder):
     other = {"cryptkey": "*unencrypted:" + 43 * "A" + "="}
     for secret, keys, why in (
             ("*REDACTED*", None, "the secret was redacted"),
-            (CONFLUENT_SECRET, None, "to decrypt one of confluentdbutil's, put its keys.json beside"),
-            (CONFLUENT_SECRET, other, "can't be decrypted with the keys of keys.json"),
+            (CONFLUENT_SECRET, None, "to decrypt a secret from confluentdbutil, put its keys.json beside"),
+            (CONFLUENT_SECRET, other, "can't be decrypted with the keys in keys.json"),
             (CONFLUENT_SECRET, {"cryptkey": "*unencrypted:AAAA"}, "not in confluentdbutil's format"),
             (CONFLUENT_SECRET, {"other": 1}, "keys.json has no cryptkey")):
         shutil.rmtree(folder, ignore_errors=True)
@@ -267,16 +267,16 @@ def test_what_no_value_can_hold_gets_a_note(target, folder):
         "users": {"old": {"role": None, "cryptpass": "AAAA!AAAA", "photo": "x" * 5000}, "a\nb": {}}})
     got = collective(target, "restore", folder, "--replace")
     assert [line.split(" (")[0] for line in notes_of(got)] == [
-        "group everything: noderange is not an attribute of a group here, and is stored as custom.noderange",
+        "group everything: noderange is not a known group attribute, and is stored as custom.noderange",
         "node n1: info.note is left out: it is longer than 256 KiB",
         "node n1: custom.half is stored without its control characters",
         "node n1: net.bootable can't be an expression here, and is stored as its result",
-        "node n1: it was not in the group everything, and now inherits from it",
-        "the tenants are left out: the collective has none",
-        "discovery.autosense is left out: each confluent has its own; to turn it off, run "
-        "'confetty set /discovery/autosense enabled=false' there",
+        "node n1: was not in the group everything, but now inherits from it",
+        "the tenants are left out: the collective does not support tenants",
+        "discovery.autosense is left out: it is a per-server setting; to turn it off, run "
+        "'confetty set /discovery/autosense enabled=false' on each server",
         'confluent_uuid is left out: "mine" is not a UUID such as 0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1',
-        "user a?b: it is left out", "user old: it has no role, which allows nothing: give it one",
+        "user a?b: it is left out", "user old: it has no role, and so no permissions: assign a role",
         "user old: photo is left out"]
     assert target.run("nodeattrib n1 custom.half net.bootable") == "n1: custom.half: a😀\nn1: net.bootable: True\n"
     user = accounts(target, folder + "-again")["users"]["old"]
@@ -294,7 +294,7 @@ def test_yaml_strings_that_resemble_numbers_are_kept(target, folder):
 
 
 @pytest.mark.parametrize("text, why", [
-    ("nodes: [\n", "not valid YAML in line 2"), ("a: &a [*a]\n", "aliases"), ("[" * 100, "deep nesting"),
+    ("nodes: [\n", "invalid YAML on line 2"), ("a: &a [*a]\n", "aliases"), ("[" * 100, "deep nesting"),
     ("? [a]\n: b\n", "a key is not a string"), ("", "expected an object")])
 def test_yaml_that_cannot_be_read_is_refused(target, folder, text, why):
     os.makedirs(folder)

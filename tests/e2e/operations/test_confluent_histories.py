@@ -21,7 +21,7 @@ PAGE = os.path.join(TOP, "docs", "reference", "following.md")
 ATTRIBUTES = ("info.note", "location.rack", "hardwaremanagement.manager")
 COMMANDS = ("nodegroupdefine compute", "nodedefine n1-n6 groups=compute", "nodegroupdefine gpu nodes=n5,n6",
             "nodeattrib compute info.note=x")
-NOTE = "node n[1:4]: left out of group gpu, as in confluent's noderanges: only the node lists it\n"
+NOTE = "node n[1:4]: left out of group gpu, as in confluent's noderanges: the group does not list the node\n"
 
 
 @pytest.fixture(scope="module")
@@ -215,11 +215,11 @@ def test_a_node_that_only_the_group_lists_keeps_its_values(member, tmp_path):
     assert collective(member, "restore", folder).err.splitlines() == [
         "node gone: left out of group compute: there is no such node",
         "node n2: added to the noderange of group dyn, which lists it",
-        "node n2: the noderange everything has it here, unlike in confluent",
-        "node n2: put into group gpu, as in confluent's noderanges: only the group lists it",
+        "node n2: the noderange everything now includes this node, unlike in confluent",
+        "node n2: added to group gpu, as in confluent's noderanges: the node does not list the group",
         "node n2: location.u stays empty, as in confluent: clear it to inherit from group gpu",
-        "node n2: group gpu comes last, so that the values of its other groups stay",
-        "node n3: put into group renamed, which lists it, in place of the missing group former"]
+        "node n2: group gpu is placed last, so that the node's other groups keep precedence",
+        "node n3: added to group renamed, which lists it, in place of the missing group former"]
     assert member.run("nodelist renamed") == member.run("nodelist location.u=3") == "n3\n"
     assert member.run("nodelist gpu") == member.run("nodelist dyn") == "n1\nn2\n"
     assert member.run("nodelist info.note=gpu") == member.run("nodelist location.u=1") == "n1\n"

@@ -49,7 +49,7 @@ def check_merge(agent, folder):
     agent.request("update", "/users/alice", {"role": "Monitor"})
     before, group = blame(), agent.run("nodegroupattrib rack")
     assert "use --merge" in collective(agent, "restore", folder, "--replace", rc=1).err
-    assert "following confluent" in collective(agent, "restore", folder, "--merge").err
+    assert "confluent that follows" in collective(agent, "restore", folder, "--merge").err
     assert blame() == before
 
     agent.run("noderemove v2,v3")

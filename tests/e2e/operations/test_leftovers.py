@@ -38,7 +38,7 @@ def test_what_a_deletion_and_a_new_key_leave_to_do(world):
         "nodeattrib 'n[19:20]' collective.managercandidates=mgt2",
         "mgt3 is still a candidate of 1 node, as a part of the group service. Unless it joins again, "
         "remove it from there, or run: noderemove mgt3",
-        "the drain of mgt3 remains in effect, also if it joins again; collective undrain mgt3 ends it"], answer
+        "the drain of mgt3 remains in effect, even if it joins again; collective undrain mgt3 ends it"], answer
     for line in warnings(answer)[:3]:
         mgt1.run(*shlex.split(line.split("run: ")[1]))
     assert mgt1.collective("undrain", "mgt3").rc == 0

@@ -122,7 +122,7 @@ def test_a_drain_moves_the_nodes_and_keeps_them_away(trio):
                         r"mgt1 at \S+ \S+ UTC: new firmware\n", answer.out), answer
     # beside it there may be what else needs attention in the collective that these tests share
     assert re.search(r"^mgt2 is being drained \(since .* by root on mgt1: new firmware\); "
-                     r"collective undrain mgt2 ends that$", trio.ok("show").err, re.MULTILINE)
+                     r"to end the drain: collective undrain mgt2$", trio.ok("show").err, re.MULTILINE)
     shown = json.loads(trio.ok("show", "--json").out)
     assert [d["reason"] for d in shown["drains"]] == ["new firmware"], shown
 
@@ -173,8 +173,8 @@ def test_a_drained_member_is_the_last_resort(world):
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 10, "mgt3 to be empty")
     mgt2.kill()
     wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, 20, "the last resort to be used")
-    wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active, "
-               "such as n1 (collective.manager=mgt3; " in mgt1.collective("show").err, 10, "that to be told")
+    wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active; for example, "
+               "node n1 (collective.manager=mgt3; " in mgt1.collective("show").err, 10, "that to be told")
     mgt2.start()
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 20, "them to leave it again")
     world.settled([mgt1, mgt2, mgt3])
@@ -264,7 +264,7 @@ def test_a_drain_that_is_taken_back_ends_the_waiting(trio):
         wait_until(lambda: drain_order(trio), 10, "the order to be there")
         trio.world.etcd.delete(trio.world.key("drains/mgt2"))
         out, err = waiting.communicate(timeout=20)
-        assert waiting.returncode == 1 and "withdrawn" in err or "is drained" in out, (out, err)
+        assert waiting.returncode == 1 and "drain was cancelled" in err or "is drained" in out, (out, err)
     finally:
         leader.cont()
     trio.world.settled(trio.members)
@@ -369,7 +369,7 @@ def test_one_rebalancing_at_a_time(trio):
     for thread in threads:
         thread.join()
     for answer in answers:
-        assert answer.rc == 0 or "under way already" in answer.err or "paused" in answer.err, answer
+        assert answer.rc == 0 or "already in progress" in answer.err or "paused" in answer.err, answer
     wait_until(lambda: trio.counts() == {"mgt1": 1, "mgt2": 1, "mgt3": 1}, 10, "them to be even")
     wait_until(lambda: trio.world.etcd.get(trio.world.key("rebalance")) is None, 10,
                "the order to be gone")
@@ -419,8 +419,8 @@ def test_a_reader_may_look_and_not_order(world):
 def test_nodes_that_nobody_will_take_over_are_told(trio):
     trio.define("a1-a2", "gone", None)
     wait_until(lambda: trio.ok("show").err == (
-        "2 nodes have no candidates, and a manager that is not active: nobody takes them over, "
-        "such as a1 (collective.manager=gone, which is no member) (collective plan)\n"), 10, "them to be told")
+        "2 nodes have an inactive manager and no candidates to fail over to; for example, "
+        "node a1 (collective.manager=gone, which is not a member) (collective plan)\n"), 10, "them to be told")
     assert json.loads(trio.ok("show", "--json").out)["left_alone"] == 2
 
 

@@ -131,7 +131,7 @@ def test_a_voter_is_answered_without_waiting_to_leave(new_site):
     # a wait of more than two seconds would be reported on standard error
     answer = mgt3.join(mgt1, token)
     assert (answer.rc, answer.out, answer.err) == (
-        0, "Success\n", "This server has joined already: nothing was changed\n")
+        0, "Success\n", "This server has already joined: nothing was changed\n")
     answer = mgt2.join(mgt1, token[1:])
     assert answer.rc == 1 and answer.err.startswith("Invalid token format"), answer
 

@@ -20,15 +20,15 @@ SECRET = "secret.hardwaremanagementpassword"
 BMC = '{"expression":"{node}-bmc"}'
 TPM = '"deployment.encryptboot": {"value":"tpm2"}'
 TYPOS = [
-    ('"users"', '"Users"', '"Users" is no section'),
-    ('"users"', '"user"', '"user" is no section'),
-    ('"nodes"', '"Nodes"', '"Nodes" is no section'),
+    ('"users"', '"Users"', '"Users" is not a section'),
+    ('"users"', '"user"', '"user" is not a section'),
+    ('"nodes"', '"Nodes"', '"Nodes" is not a section'),
     ('"users": {', '"users": {}, "users": {', '"users" appears twice'),
     ('"role": "Monitor"', '"role": "Monitor", "role": "Stub"', '"role" appears twice'),
     ('"everything": {}', '"everything": {}, "new": {"nodes": "n1"}', '"nodes" has no effect'),
     (BMC, '{"expression":"{node-bmc"}', "group rack1: hardwaremanagement.manager: "),
     (BMC, '{"value":"{node}-bmc"}', 'write "expression"'),
-    (BMC, '{"value":"a","expression":"{node}"}', "write either"),
+    (BMC, '{"value":"a","expression":"{node}"}', "expected either"),
     (BMC, '"a"', "expected an object"),
     (TPM, '"deployment.useinsecureprotocols": {"value":"nevr"}', "nevr (valid values"),
     (TPM, '"deployment.useinsecureprotocols": {"expression":"{node}"}', "does not accept an expression"),
@@ -140,7 +140,7 @@ def test_the_secrets_of_a_renamed_group_are_named_and_come_back(mgt1, tmp_path):
     assert finish(pid, terminal, b"Aborting")[0] == 1
     mgt1.run("nodegroupattrib everything bmcpass=default")
     answer = collective(mgt1, "restore", folder, "--replace")
-    assert lost + " (that of group everything applies instead)\n" in answer.err
+    assert lost + " (the value from group everything applies instead)\n" in answer.err
     mgt1.run("nodeattrib n1 deployment.profile=since")
     collective(mgt1, *way_back(answer))
     assert collective(mgt1, "secret", "get", "n1", SECRET).out == "secret\n"

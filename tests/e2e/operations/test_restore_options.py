@@ -107,10 +107,10 @@ def test_only_some_nodes(mgt1, backup):
     mgt1.run("nodeattrib n1,n13 info.note=now")
     mgt1.run("nodedefine later groups=rack1")
     mgt1.request("delete", "/users/alice")
-    for noderange, why in (("later", "later"), ("location.rack=now", "matches no node of the backup"),
+    for noderange, why in (("later", "later"), ("location.rack=now", "matches no node in the backup"),
                            ("rack1@", "can't be evaluated in the backup"), ("", "the backup")):
         assert why in collective(mgt1, "restore", backup, "--only", noderange, rc=1).err
-    assert "deletes nothing" in collective(mgt1, "restore", backup, "--only", "n1", "--replace", rc=1).err
+    assert "never deletes" in collective(mgt1, "restore", backup, "--only", "n1", "--replace", rc=1).err
     some = "ends,hardwaremanagement.manager=n9-xcc"
     assert collective(mgt1, "restore", backup, "--only", some, "--dry-run", rc=DRIFT).out == (
         "n20: groups: \"\" -> rack2\nn1: info.note: now -> \"\"\ngroup rack2: created\nn9: created\n"
@@ -238,9 +238,9 @@ def test_an_older_agent_restores_nothing(world, mgt1, tmp_path, release):
                  (config, "--merge"), (file, "--replace", "--dry-run"), (file, "--only", "n1")):
         done = subprocess.run([COMMAND, "-s", old.socket, "restore", *args], capture_output=True, text=True,
                               timeout=60, check=False)
-        assert done.returncode == 1 and "an older collectived runs" in done.stderr, done
+        assert done.returncode == 1 and "collectived is too old" in done.stderr, done
     assert old.run("nodelist") == "mine\n"
     pid, terminal = at_terminal(old, folder, "--replace")
-    read_until(terminal, b"which can't list it\r\nContinue (y/n)? ")
+    read_until(terminal, b"too old to list it\r\nContinue (y/n)? ")
     os.write(terminal, b"y\n")
     assert finish(pid, terminal, b"deleted 1 node")[0] == 0

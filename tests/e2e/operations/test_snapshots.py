@@ -113,9 +113,9 @@ def test_damaged_files_change_nothing(single, saved, tmp_path):
         data = f.read()
     at = data.rindex(b"N-{node}")
     path = tmp_path / "snap.db"
-    for bad, why in [(data[:at] + b"M" + data[at + 1:], "its checksum is wrong"), (data[:8192], "its end is missing"),
-                     (data[:-1], "its end is missing"), (b"", "is not a snapshot"),
-                     (b"{}" * 9000, "is not a snapshot")]:
+    for bad, why in [(data[:at] + b"M" + data[at + 1:], "checksum mismatch"), (data[:8192], "truncated"),
+                     (data[:-1], "truncated"), (b"", "is not an etcd snapshot"),
+                     (b"{}" * 9000, "is not an etcd snapshot")]:
         path.write_bytes(bad)
         assert why in refused(single, "restore", str(path))
     os.mkfifo(tmp_path / "pipe")
@@ -141,7 +141,7 @@ def test_a_damaged_daily_snapshot_is_replaced(single):
     assert row_of(single, name)["damaged"] == ["mgt1"]
     assert "damaged" in refused(single, "restore", name, "--merge")
     assert wait_until(daily, 60, "another snapshot") != [name]
-    assert "(its checksum is wrong); it is replaced" in single.text
+    assert "(checksum mismatch); replacing it" in single.text
 
 
 def test_what_etcdctl_has_written_is_restored_as_it_was(single):
@@ -162,7 +162,7 @@ def test_a_snapshot_of_another_collective(single, saved, world, tmp_path):
     other = world.found()[0]
     assert "uses an external etcd" in refused(other, "snapshot")
     assert "of another collective" in refused(other, "restore", saved)
-    assert "is not in the file of --keys" in refused(other, "restore", saved, "--keys", other.path("cfg/collective"))
+    assert "is not in the --keys file" in refused(other, "restore", saved, "--keys", other.path("cfg/collective"))
     assert "has no keys" in refused(other, "restore", saved, "--keys", other.path("srvcert.pem"))
     answer = collective(other, "restore", saved, "--without-secrets")
     assert answer.out == "restored 3 nodes and 3 groups\n" and "2 secrets" in answer.err and "users" in answer.err
@@ -190,7 +190,7 @@ def test_an_external_etcd_with_two_collectives(world, single, tmp_path):
     lose_all(one)
     assert collective(one, "restore", path).out == RESTORED
     single.wipe()
-    assert "/confluent/, /two/: name one of these with --prefix" in refused(single, "restore", path)
+    assert "/confluent/, /two/: select one with --prefix" in refused(single, "restore", path)
     collective(single, "restore", path, "--prefix", "/two/")
     assert single.run("nodelist") == "other\n"
 
@@ -224,7 +224,7 @@ def test_the_list_shows_what_the_servers_have(new_site):
     assert row_of(third, name)["servers"] == ["mgt1", "mgt2"]
     lose_all(third)
     answer = collective(third, "restore", name)
-    assert (answer.out, answer.err) == (RESTORED, "mgt1 has the snapshot, and restores it\n")
+    assert (answer.out, answer.err) == (RESTORED, "the snapshot is on mgt1; restoring it there\n")
     assert third.run("nodelist") == "n1\nn2\nn3\n" and row_of(third, name)["nodes"] == 3
 
     old = time.strftime("mgt2@%Y%m%d-%H%M%S-r5", time.gmtime(time.time() - 3 * 86400))
@@ -238,7 +238,7 @@ def test_the_list_shows_what_the_servers_have(new_site):
     second.power_off()
     third.loses_quorum()
     answer = collective(third, "snapshot", "--list")
-    assert name not in answer.out and "The snapshots on mgt2 are not known: it does not answer" in answer.out
+    assert name not in answer.out and "Cannot list the snapshots on mgt2: it does not answer" in answer.out
     assert "the collective has no quorum" in refused(third, "snapshot")
     assert row_of(third, make(third, "--without-quorum"))["servers"] == ["mgt3"]
 
@@ -255,7 +255,7 @@ def test_beside_a_member_of_release_0_2_0(new_site):
     site.settled([old, new])
     assert row_of(new, make(new))["servers"] == ["mgt2"]
     assert not [name for name in os.listdir(old.etcd_path("snapshots")) if name.endswith("-manual")]
-    assert "The snapshots on mgt1 are not known: it runs collectived 0.2.0" in collective(new, "snapshot", "-l").out
+    assert "Cannot list the snapshots on mgt1: it runs collectived 0.2.0" in collective(new, "snapshot", "-l").out
     new.wipe()
     collective(new, "restore", old.etcd_path("snapshots", daily))
     assert collective(new, "secret", "get", "n3", SECRET).out == "hunter2\n"

@@ -65,7 +65,7 @@ def test_a_server_that_fails_during_the_moves_turns_the_yes_into_a_no(new_site):
         answer = asked.result()
     facts = json.loads(answer.out)
     assert (answer.rc, facts["can_stop"], facts["changed"], answer.out.count('"changed"')) == (1, False, True, 1)
-    assert answer.err.endswith("It stays drained until: collective undrain mgt2\n")
+    assert answer.err.endswith("The member stays drained until you run: collective undrain mgt2\n")
     assert holders(site) == {"mgt2"}
 
 

@@ -63,13 +63,13 @@ def test_what_was_stored_opens_whole(members, recorded, tmp_path):
     for agent in members:
         agent.start()
     world.settled(members)
-    mgt1.process.wait_for_line("renewed (two thirds of its life were over)", 5)
+    mgt1.process.wait_for_line("renewed (two thirds of its lifetime had passed)", 5)
     for agent in members:
         check_answers(agent, recorded)
         check_secrets(agent, recorded)
 
     node, name, value = CLEAR
-    assert "1 secret is in etcd in clear" in ask(mgt1, "collective", "show")[2]
+    assert "1 secret is stored unencrypted in etcd" in ask(mgt1, "collective", "show")[2]
     told(mgt1, "collective", "secret", "seal")
     assert told(mgt1, "collective", "secret", "get", node, name) == value
 
@@ -99,10 +99,10 @@ def test_a_backup_is_restored(world, recorded, tmp_path):
         json.dump(content, f)
     restore = ["restore", str(tmp_path), "--replace", "-p", "-"]
     got = agent.collective(*restore, stdin=recorded["password"] + "\n")
-    assert "custom.NodeSecret.Each: it is a secret, and its value an expression: set it again" in got.err, got
+    assert "custom.NodeSecret.Each: a secret cannot be an expression: set it again" in got.err, got
     got = agent.collective(*restore, "--without-secrets", stdin=recorded["password"] + "\n")
     assert got.err.startswith("To undo this restore: "), got
-    assert (got.rc, got.err.splitlines()[1:]) == (0, ["1 secret and hashes were left out"]), got
+    assert (got.rc, got.err.splitlines()[1:]) == (0, ["1 secret or hash was left out"]), got
     check_secrets(agent, recorded)
 
 

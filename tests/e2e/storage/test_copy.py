@@ -239,7 +239,7 @@ def test_a_damaged_copy_is_reported_and_made_anew(world):
         mgt1.start()
         facts = at(mgt1, revision)
         assert facts["loaded"] == 0 and facts["keys"] == 100, f"damage {n}: {facts}"
-        assert mgt1.process.text.count("is not used, all keys are read from etcd") == 1
+        assert mgt1.process.text.count("and reading all keys from etcd") == 1
         wait_until(mgt1.is_active, 10, "it to be active")
 
 
@@ -273,7 +273,7 @@ def test_a_copy_that_ends_the_agent_does_so_only_once(world):
     mgt1.start()  # systemd does that
     facts = at(mgt1, revision)
     assert facts["loaded"] == 0 and facts["keys"] == 100, facts
-    assert mgt1.process.text.count("is not used, all keys are read from etcd") == 1
+    assert mgt1.process.text.count("and reading all keys from etcd") == 1
     wait_until(mgt1.is_active, 10, "it to be active")
     stored(mgt1, revision)
     assert os.listdir(os.path.dirname(copy_of(mgt1))) == ["db"]

@@ -32,7 +32,7 @@ def test_who_watched_at_a_stopped_etcd_still_sees_a_member_go(world3):
     current = [e["current"] for e in mgt2.raw_show(True)["etcd"]].index(True)
     world3.cluster.members[current].stop()
     wait_until(world3.cluster.leader, 10, "etcd to have a leader")
-    wait_until(lambda: "given up" in mgt2.text, 10, "mgt2's watch to leave the stopped etcd")
+    wait_until(lambda: "watch: abandoned" in mgt2.text, 10, "mgt2's watch to leave the stopped etcd")
     world3.settled([mgt1, mgt2, mgt3])
     mgt3.kill()
     wait_until(lambda: "mgt3" in mgt2.raw_show()["offline"], 12, "mgt2 to see that mgt3 is gone")

@@ -127,7 +127,7 @@ def test_a_proxy_that_buffers(world, nginx):
 
     def explained(member):
         out = member.collective("status", "--all").out
-        assert f"{nginx.url}: watch: not created in time" in out and "proxy_buffering off" in out, out
+        assert f"{nginx.url}: watch: creation timed out" in out and "proxy_buffering off" in out, out
         return out
     for member in (mgt1, mgt2):
         assert "MTU" not in wait_until(lambda m=member: explained(m), 30, "the error of the watch")

@@ -159,7 +159,7 @@ def test_f90_of_three_servers_one_has_a_full_disk(etcd_disk, new_site):
     def told():
         disk.fill()  # a file that etcd has given up leaves room
         said = {m.title: attention(m) for m in members}
-        assert all(any(text.startswith("mgt2: ") and "room on its disk" in text for text in texts)
+        assert all(any(text.startswith("mgt2: ") and "space on its disk" in text for text in texts)
                    for texts in said.values()), said
         return True
     wait_until(told, 60, "all members to say what is wrong on mgt2", every=0.2)
@@ -199,7 +199,7 @@ def test_f91_a_single_server_with_a_full_disk_says_why_nothing_can_be_changed(et
     def refused():
         disk.fill()
         error = define()
-        assert "room on its disk" in error, error
+        assert "space on its disk" in error, error
         return True
     wait_until(refused, 60, "the reason to be told")
     assert set(kept) <= set(mgt1.run("nodelist").split()), "it still reads"

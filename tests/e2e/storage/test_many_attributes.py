@@ -136,7 +136,7 @@ def test_a_node_that_is_removed_meanwhile_leaves_no_keys(member):
     member.run("nodedefine n1")
     site.interceptor.before = lambda: site.etcd.delete_prefix(site.key("nodes/n1/"))
     answer = member.on_nodes("nodeattrib", "n1", *words(ports("a")))
-    assert answer.rc != 0 and "n1 does not exist any more" in answer.err, answer
+    assert answer.rc != 0 and "n1 no longer exists" in answer.err, answer
     assert not revisions(site, "nodes")
 
 

@@ -152,7 +152,7 @@ START_TEST(how_long_a_request_may_be_depends_on_who_sends_it)
 	} else {
 		CLEANUP(freep) char *answer = client_receive(&c);
 
-		ck_assert_ptr_nonnull(strstr(answer, "bytes, at most"));
+		ck_assert_ptr_nonnull(strstr(answer, "bytes exceeds the limit"));
 		client_expect(&c, DONE);
 		client_expect_closed(&c);
 	}
@@ -177,7 +177,7 @@ START_TEST(a_request_that_is_too_long_is_answered_however_much_of_it_comes)
 		sent += n > 0 ? (size_t)n : 0;
 		loop_turns(api.loop, 1);
 	}
-	client_expect(&c, BAD("frame of 2097152 bytes, at most 1048576 are taken"));
+	client_expect(&c, BAD("frame of 2097152 bytes exceeds the limit of 1048576"));
 	client_expect(&c, DONE);
 	client_expect_closed(&c);
 	api_stop_with_client(&c);
@@ -251,10 +251,10 @@ static const struct {
 	{"\x80\0\0\1x", 5, BAD("reserved bit set in a frame header")},
 	{"\3\0\0\1x", 5, BAD("unknown frame type 3")},
 	{"\x7f\0\0\1x", 5, BAD("unknown frame type 127")},
-	{"\1\x10\0\1", 4, BAD("frame of 1048577 bytes, at most 1048576 are taken")},
-	{"\1\xff\xff\xff", 4, BAD("frame of 16777215 bytes, at most 1048576 are taken")},
+	{"\1\x10\0\1", 4, BAD("frame of 1048577 bytes exceeds the limit of 1048576")},
+	{"\1\xff\xff\xff", 4, BAD("frame of 16777215 bytes exceeds the limit of 1048576")},
 	{"\1\0\0\3{a}", 7, BAD("not valid JSON at byte 2: unexpected text")},
-	{"\1\0\0\4{} x", 8, BAD("not valid JSON at byte 3: something follows the value")},
+	{"\1\0\0\4{} x", 8, BAD("not valid JSON at byte 3: unexpected text after the value")},
 	{"\1\0\0\3\"\xff\"", 7, BAD("not valid JSON at byte 1: not UTF-8")},
 };
 

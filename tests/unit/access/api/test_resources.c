@@ -171,7 +171,7 @@ START_TEST(confluents_own_writes_are_taken_as_they_are)
 		{SET_N1("{\"location.u\":{\"value\":7}}"), {"{\"location.u\":{\"value\":\"7\"}}"}},
 		{SET_N1("{\"hardwaremanagement.method\":\"ourpdu\"}"),
 			{"{\"_warnings\":[\"hardwaremanagement.method: ourpdu is stored, but needs "
-			 "a plugin",
+			 "a confluent plugin",
 				"{\"hardwaremanagement.method\":{\"value\":\"ourpdu\"}}"}},
 		{SET_N1("{\"deployment.lock\":{\"value\":\"locked\"},\"deployment.pendingprofile\":"
 			"{\"value\":\"a\"}}"),
@@ -217,8 +217,8 @@ START_TEST(nodes_and_groups_are_created_renamed_and_deleted)
 		{ASK("update", "/nodegroups/g9/attributes/rename", "{\"rename\":\"g10\"}"),
 			{"{\"oldname\":\"g9\",\"newname\":\"g10\"}"}},
 		{BARE("delete", "/nodegroups/g10"), {"{\"deleted\":\"g10\"}"}},
-		{BARE("delete", "/nodegroups/nosuch"),
-			{"{\"deleted\":\"nosuch\",\"_warnings\":[\"There was no group nosuch\"]}"}},
+		{BARE("delete", "/nodegroups/nosuch"), {"{\"deleted\":\"nosuch\",\"_warnings\":["
+							"\"Group nosuch did not exist\"]}"}},
 		{GET("/nodegroups/"),
 			{ITEM("dyn/"), ITEM("everything/"), ITEM("g2/"), ITEM("rack1/")}});
 }

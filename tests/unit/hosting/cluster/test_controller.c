@@ -53,7 +53,7 @@ START_TEST(a_voter_whose_etcd_is_down_does_not_make_up_for_a_broken_link)
 	world_switch_etcd(3, false);
 	world_run(30 * USEC_PER_SEC);
 	ck_assert_int_eq(links_check(FIRST, FIRST->health, &members, "mgt5", &err), -EBUSY);
-	ck_assert_ptr_nonnull(strstr(err.text, "mgt2 does not reach mgt3"));
+	ck_assert_ptr_nonnull(strstr(err.text, "mgt2 cannot reach mgt3"));
 	world_end();
 }
 END_TEST

@@ -79,7 +79,7 @@ START_TEST(a_short_file_is_refused)
 
 	ck_assert_int_eq(ftruncate(fd, sizes[_i]), 0);
 	ck_assert_int_eq(etcd_dbfile_info(fd, &info, &err), -EBADMSG);
-	ck_assert_ptr_nonnull(strstr(err.text, _i < 2 ? "not a snapshot" : "its end is missing"));
+	ck_assert_ptr_nonnull(strstr(err.text, _i < 2 ? "not an etcd snapshot" : "truncated"));
 }
 END_TEST
 
