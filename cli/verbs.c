@@ -154,12 +154,11 @@ const struct verb verbs[] = {
 		.min = 1,
 		.max = 1,
 		.help = "Print an invitation for a new member",
-		.details = "The server NAME can use it once; the first invitation founds the collective",
+		.details = "The server NAME can use it once; the first invitation creates the collective",
 		.options =
 			{
 				{'n', "nonvoting",
-					.help = "The new member will never lead, and need not reach "
-						"other such members"},
+					.help = "The new member will never lead, and need not reach other nonvoting members"},
 				{0, "ttl", OPTION_VALUE, "DURATION",
 					.help = "How long the invitation is valid, such as 30m or "
 						"12h (default 24h)"},
@@ -213,7 +212,7 @@ const struct verb verbs[] = {
 						"discovery or web interface"},
 				{0, "if-needed", .help = "If confluent already follows the agent, do not import DIR again"},
 				{0, "without-secrets",
-					.help = "Leave out secrets and hashes that can't be read"},
+					.help = "Omit secrets and hashes that can't be read"},
 				{'p', "password-file", OPTION_VALUE, "FILE",
 					.help = "Read the password of the dump from FILE (- for standard input) instead of asking for it"},
 				{0, "json", .help = "Print one line of JSON"},
@@ -453,7 +452,7 @@ const struct verb verbs[] = {
 				{'y', "yes",
 					.help = "Do not ask for confirmation before --replace deletes anything"},
 				{0, "without-secrets",
-					.help = "Leave out secrets and hashes that can't be decrypted or were redacted"},
+					.help = "Omit secrets and hashes that can't be decrypted or were redacted"},
 				{0, "keys", OPTION_VALUE, "FILE",
 					.help = "Decrypt the secrets with the keys in FILE: a member's cfg/collective or cfg/snapshot-keys.json, or the keys.json of a dump"},
 				{0, "prefix", OPTION_VALUE, "PREFIX",

@@ -412,8 +412,8 @@ static const char *choose_keys(struct call *call, struct err *err)
 	}
 	if (n > 1 && call_option(call, "config"))
 		err_set(err, -EINVAL,
-			"--config writes neither secrets nor keys, and cannot be used with options "
-			"for them");
+			"--config writes neither secrets nor keys, so the options that control "
+			"them do not apply");
 	else if (n > 1)
 		err_set(err, -EINVAL,
 			"--password-file, --unprotected, --skipkeys, --redact and --for-confluent "
@@ -421,7 +421,8 @@ static const char *choose_keys(struct call *call, struct err *err)
 	else if (n == 0 && !ask_possible(call))
 		err_set(err, -EINVAL,
 			"choose how to store the secrets: --password-file FILE encrypts their "
-			"keys, --unprotected writes the keys in clear, --skipkeys leaves the keys "
+			"keys, --unprotected writes the keys in plain text, --skipkeys leaves the "
+			"keys "
 			"out, --redact leaves the secrets out");
 	else
 		return n ? keys : "password";
@@ -435,10 +436,10 @@ static void dump_print_notes(struct call *call, const struct dump_state *d)
 	int64_t invalid = answer_count(d->end, "odd");
 
 	if (invalid > 0)
-		fprintf(call->err,
+		output_line(call->err,
 			"%lld key%s in etcd can't be used, so the backup of %s is incomplete (see "
-			"collective show -v; for secrets stored in clear, run collective secret "
-			"seal and back up again)\n",
+			"collective show -v; for plain-text secrets, run collective secret "
+			"seal and back up again)",
 			(long long)invalid, invalid == 1 ? "" : "s", invalid == 1 ? "it" : "them");
 	if (d->export)
 		dump_export_print_notes(d->export, call->err);

@@ -118,7 +118,7 @@ static void snapshot_print(FILE *out, const json *answer)
 	if (json_count(rows))
 		fprintf(out, "%-*s  %8s  %9s   NODES  SERVERS\n", width, "SNAPSHOT", "AGE", "SIZE");
 	else
-		fputs("No snapshot was found: collective snapshot makes one\n", out);
+		fputs("No snapshot was found: collective snapshot takes one\n", out);
 	json_foreach (it, rows)
 		snapshot_print_row(out, it, width);
 	snapshot_print_unknown(out, answer);

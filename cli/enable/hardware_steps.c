@@ -271,7 +271,7 @@ const struct hardware_action hardware_enable_actions[] = {
 		"import confluent's database; the collective keeps what it already has", NULL},
 	{STEP_NO_IMPORT, "no-import",
 		"not import confluent's database again, because deleted nodes would return (to "
-		"import it, name the folder of a dump: confluentdbutil -u dump DIR)",
+		"import it, specify the folder of a dump: confluentdbutil -u dump DIR)",
 		NULL},
 	{STEP_LATER, "later", "nothing is imported yet, because this server is not in a collective",
 		NULL},

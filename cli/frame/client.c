@@ -428,8 +428,7 @@ static int client_send_collective(struct client *c, const char *socket, json *re
 	if (rc == 0 && peer_is_confluent(c->fd))
 		rc = err_set(err, -ECONNREFUSED,
 			"confluent, not the agent, is listening on %s: 'collective hardware "
-			"enable' "
-			"lets both work on this server",
+			"enable' lets both work on this server",
 			socket);
 	client_set_deadline(c, timeout);
 	if (rc == 0)

@@ -35,24 +35,29 @@ void session_print(FILE *out, const char *text)
 	buf_wipe(&b);
 }
 
+void session_line(FILE *out, const char *text)
+{
+	size_t columns = wrap_columns_for(out, text);
+
+	if (columns) {
+		wrap_print(out, text, 0, columns);
+		return;
+	}
+	session_print(out, text);
+	fputc('\n', out);
+}
+
 void session_fail(struct session *s, int code, const char *text)
 {
-	session_print(s->call->err, text);
-	fputc('\n', s->call->err);
+	session_line(s->call->err, text);
 	s->status = code;
 }
 
 static void session_message(FILE *err, const char *prefix, const char *text)
 {
 	CLEANUP(freep) char *line = xasprintf("%s%s%s", prefix, text, client_remedy(text));
-	size_t columns = wrap_columns_for(err, line);
 
-	if (columns) {
-		wrap_print(err, line, 0, columns);
-		return;
-	}
-	session_print(err, line);
-	fputc('\n', err);
+	session_line(err, line);
 }
 
 void session_warn(struct session *s, const json *frame)

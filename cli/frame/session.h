@@ -46,6 +46,8 @@ char *session_path(struct session *s, const char *root, const char *name, const 
 
 /* Prints a text on one line, without control characters (value_add_text()). */
 void session_print(FILE *out, const char *text);
+/* The same, and ends the line. At a terminal, a line that contains a command is wrapped (cli/frame/wrap.h). */
+void session_line(FILE *out, const char *text);
 
 /* Asks the user for confirmation if the noderange has more nodes than --maxnodes allows. False: the command must not
  * continue. */

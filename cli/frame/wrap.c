@@ -14,15 +14,13 @@
 /* The programs that remedies name, besides collective and collectived. */
 static const char other_programs[] =
 	" apt chgrp chmod chown confetty confluent_selfcheck confluentdbutil cp df dmesg dnf "
-	"etcdctl"
-	" etcdutl findmnt firewall-cmd iconv ip journalctl ln man mkdir mv nodeattrib nodedefine"
-	" nodedeploy nodediscover nodegroupattrib nodegroupdefine nodegroupremove nodegrouprename"
-	" nodelist noderemove noderename openssl osdeploy ping restorecon rm rsync ss systemctl"
-	" timedatectl touch ufw ";
+	"etcdctl etcdutl findmnt firewall-cmd iconv ip journalctl ln man mkdir mv nodeattrib "
+	"nodedefine nodedeploy nodediscover nodegroupattrib nodegroupdefine nodegroupremove "
+	"nodegrouprename nodelist noderemove noderename openssl osdeploy ping restorecon rm rsync "
+	"sed ss systemctl timedatectl touch ufw ";
 /* The words with which a sentence continues after a command. */
 static const char prose[] = " again and at ends explains for has here if in is lists makes moves "
-			    "names on or prints removes"
-			    " says shows stops then there to with ";
+			    "names on or prints removes says shows stops then there to with ";
 
 /* True: the list contains the first word of the text. */
 static bool is_listed(const char *list, const char *text)

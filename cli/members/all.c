@@ -109,8 +109,7 @@ static int connection_serve(struct connection *c)
 		if (all_link_receive(&c->client, USEC_NEVER, &frame, NULL) == 0)
 			connection_fail(c, ALL_UNSUPPORTED,
 				"cannot pass a file to all members: run the command without "
-				"'collective on "
-				"--all'");
+				"'collective on --all'");
 		return -ENOTSUP;
 	}
 	/* What is invalid goes to the agent, which explains it. */

@@ -119,18 +119,16 @@ static void change_print_warnings(struct changer *c)
 	for (size_t i = 0; i < c->n_warnings; i++) {
 		struct warning *w = &c->warnings[i];
 		char *objects = noderange_fold((const char *const *)w->objects, w->n);
+		CLEANUP(freep) char *line = NULL;
 
-		fputs("Warning: ", err);
-		session_print(err, w->text);
-		if (c->n_objects > 1) {
-			fputs(" (", err);
-			if (w->n > 1)
-				fprintf(err, "%zu %s: ", w->n,
-					c->target.group ? "groups" : "nodes");
-			session_print(err, objects);
-			fputc(')', err);
-		}
-		fputc('\n', err);
+		if (c->n_objects <= 1)
+			line = xasprintf("Warning: %s", w->text);
+		else if (w->n == 1)
+			line = xasprintf("Warning: %s (%s)", w->text, objects);
+		else
+			line = xasprintf("Warning: %s (%zu %s: %s)", w->text, w->n,
+				c->target.group ? "groups" : "nodes", objects);
+		session_line(err, line);
 		for (size_t k = 0; k < w->n; k++)
 			free(w->objects[k]);
 		free(w->objects);

@@ -133,8 +133,9 @@ static bool nodeattrib_collect(struct session *s, enum action action, struct ass
 			rc = assign_word(a, call->args[i], &err);
 	}
 	if (rc < 0 && err.text[0]) {
-		fputs("Error: ", call->err);
-		session_fail(s, CLI_FAILED, err.text);
+		CLEANUP(freep) char *line = xasprintf("Error: %s", err.text);
+
+		session_fail(s, CLI_FAILED, line);
 	} else if (rc < 0) {
 		wrong_words(s, " not a valid expression");
 	}

@@ -55,6 +55,7 @@ static void write_run(struct output *w, const json *row)
 	const char *error = answer_text(row, "error");
 	const char *output = answer_text(row, "output");
 	CLEANUP(freep) char *said = text_on_one_line(output);
+	CLEANUP(freep) char *cause = xasprintf("(%s)", without_program(row, error));
 	char shown[NUM_DURATION_MAX];
 	double value;
 
@@ -64,8 +65,7 @@ static void write_run(struct output *w, const json *row)
 	if (json_number(row, "took", &value, NULL) == 0)
 		output_number(w, "took", value, "took", format_duration(value, shown));
 	output_copy_number(w, row, "status", NULL);
-	output_text_as(w, "error", *error ? "failed" : "", error,
-		*error ? without_program(row, error) : "ok");
+	output_text_as(w, "error", *error ? "failed" : "", error, *error ? cause : "ok");
 	output_text_as(w, "output", *output ? "said" : NULL, output, said);
 }
 

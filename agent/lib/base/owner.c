@@ -44,8 +44,7 @@ static int owner_check_one(
 	if (st->st_uid != 0 && st->st_uid != geteuid() && !owner_is_trusted(trusted, st, false))
 		return err_set(err, -EPERM,
 			"%s belongs to user %lu: it must be owned by root or the agent's user; "
-			"run: chown "
-			"%sroot %s",
+			"run: chown %sroot %s",
 			path, (unsigned long)st->st_uid, S_ISLNK(st->st_mode) ? "-h " : "", path);
 	if (by_mode && (st->st_mode & S_IWOTH ||
 			       (st->st_mode & S_IWGRP && !owner_is_trusted(trusted, st, true))))

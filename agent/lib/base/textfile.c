@@ -136,8 +136,7 @@ int textfile_check(const struct buf *b, const char *name, struct err *err)
 		if (!len)
 			return err_set(err, -EINVAL,
 				"%s: line %u: not UTF-8 (to convert from Latin-1: iconv -f latin1 "
-				"-t "
-				"utf-8)",
+				"-t utf-8)",
 				name, line);
 		line += b->data[at] == '\n';
 		at += len;

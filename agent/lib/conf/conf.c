@@ -380,7 +380,7 @@ static void read_section(struct reader *r, const config_setting_t *section)
 			continue; /* the tree ends here, with a syntax error */
 		if (o && first)
 			problem_add(r->problems, r->file, s->line,
-				"%s.%s: is set twice (expected once; the first is in line %u)",
+				"%s.%s: is set twice (expected once; the first is on line %u)",
 				name, o->name, first);
 		if (o)
 			read_option(r, o, s);
@@ -400,7 +400,7 @@ static void read_tree(struct reader *r, const config_setting_t *root)
 		if (first && option_section_exists(plain_name(r, s)))
 			problem_add(r->problems, r->file, s->line,
 				"%s: appears twice (expected one section with all options; the "
-				"first begins in line %u)",
+				"first begins on line %u)",
 				plain_name(r, s), first);
 		if (!option_section_exists(plain_name(r, s)))
 			unknown_section(r, s);

@@ -194,8 +194,7 @@ static void check_owners(const struct rules *r, struct conf *conf, bool all)
 		else if (!roots && S_ISDIR(st.st_mode) && st.st_mode & S_IWOTH)
 			err_set(&err, 0,
 				"can be created or written to by any user (expected a folder that "
-				"only "
-				"root can write to)");
+				"only root can write to)");
 		else
 			continue;
 		if (id == CONF_LOG_TARGET && !all)

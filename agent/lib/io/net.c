@@ -211,7 +211,7 @@ static void listener_pause(struct net_listener *l, int number)
 	(void)snprintf(port, sizeof(port), "port %d", l->port);
 	log_warning("agent", "cannot accept new connections on %s for now: %s%s",
 		l->path ? l->path : port, strerror(number),
-		number == EMFILE ? " (raise LimitNOFILE of the service)" : "");
+		number == EMFILE ? " (raise the service's LimitNOFILE)" : "");
 }
 
 static void listener_on_readable(int events UNUSED, void *arg)

@@ -76,11 +76,11 @@ static int version_check_running(
 
 	if (own < oldest || own + 1 < version_number(versions->newest))
 		return err_set(err, -EPROTONOSUPPORT,
-			"its etcd %s is too old for the cluster version %s: install that version",
+			"its etcd %s is too old for a cluster that runs %s: install that version",
 			version, own < oldest ? versions->oldest : versions->newest);
 	if (oldest && own > oldest + 1)
 		return err_set(err, -EPROTONOSUPPORT,
-			"its etcd %s is too new for the cluster version %s: install etcd %u.%u or "
+			"its etcd %s is too new for a cluster that runs %s: install etcd %u.%u or "
 			"%u.%u, or upgrade the other servers first, one minor version at a time",
 			version, versions->oldest, oldest / MINORS, oldest % MINORS,
 			oldest / MINORS, oldest % MINORS + 1);

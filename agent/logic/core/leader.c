@@ -42,7 +42,7 @@ static const struct sm_state states[] = {
 			{"the leader key is this member's, but it has to resign",
 				LEADER_RESIGNING}}},
 	[LEADER_CAMPAIGNING] = {"campaigning", "this member creates the leader key",
-		{{"the key was created, or is this member's already", LEADER_LEADER},
+		{{"the key was created, or is already this member's", LEADER_LEADER},
 			{"another member leads, or the lease is gone", LEADER_FOLLOWER},
 			{"the outcome is unknown", LEADER_CONFIRMING},
 			{"the key was created, but the lease is no longer valid", LEADER_SUSPENDED},

@@ -25,12 +25,12 @@ static const struct sm_state states[] = {
 			{"there is a newer key, which this member does not have", REKEY_BEHIND}}},
 	[REKEY_RESEALING] = {"resealing",
 		"the new key is in use; the leader re-encrypts what was encrypted with the old one",
-		{{"nothing is still encrypted with the old key", REKEY_DROPPING},
+		{{"no data remains encrypted with the old key", REKEY_DROPPING},
 			{"the old key was already gone", REKEY_IDLE},
 			{"the next change began", REKEY_DISTRIBUTING},
 			{"there is a newer key, which this member does not have", REKEY_BEHIND}}},
 	[REKEY_DROPPING] = {"dropping",
-		"nothing is still encrypted with the old key; this member forgets it as soon as "
+		"no data remains encrypted with the old key; this member forgets it as soon as "
 		"its cache does not need it",
 		{{"the old key is gone", REKEY_IDLE}, {"the next change began", REKEY_DISTRIBUTING},
 			{"the next change was found under way", REKEY_RESEALING},

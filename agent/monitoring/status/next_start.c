@@ -84,7 +84,7 @@ static int check_builtin(
 	int client = conf->etcd.client_port, peer = conf->etcd.peer_port, rc;
 
 	if (!alone && address_is_foreign(conf->member.address))
-		return err_set(err, -EADDRNOTAVAIL, "member.address: etcd can't listen at %s",
+		return err_set(err, -EADDRNOTAVAIL, "member.address: etcd can't listen on %s",
 			conf->member.address);
 	if (client == peer || client == conf->member.port || peer == conf->member.port)
 		return err_set(err, -EADDRINUSE,
@@ -138,8 +138,8 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 		if (owner.st_uid && !*e->files.text &&
 			(f->fts_statp->st_uid != owner.st_uid || ~f->fts_statp->st_mode & 0600)) {
 			err_set(&e->files, 0, "etcd's user can't write %s", f->fts_path);
-			e->remedy = "make the owner of paths.etcd_dir own that path and its "
-				    "contents, with chown -R and chmod -R u+rwX";
+			e->remedy = "give that path and its contents the same owner as "
+				    "paths.etcd_dir, with chown -R and chmod -R u+rwX";
 		}
 	}
 	if (tree && !(database && log)) {

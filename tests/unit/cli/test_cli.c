@@ -467,7 +467,7 @@ static const struct {
 		"        follower: 1970-01-01 00:01:00, /h/follower is not executable: chmod +x "
 		"/h/follower\n"
 		"    Last runs:\n"
-		"        leader: /h/leader, took 500ms, failed ended with status 3, said no\n"
+		"        leader: /h/leader, took 500ms, failed (ended with status 3), said no\n"
 		"Counters:\n"
 		"    keepalives: 7\n"
 		"    a b: 1e+300\n"

@@ -21,17 +21,17 @@ static const struct {
 	{"3.4.1", {"3.4.23", ""}, "", false, NULL},
 	{"3.5.16", {"3.4.23", ""}, "", false, NULL},
 	{"3.6.4", {"3.4.23", ""}, "", false,
-		"3.6.4 is too new for the cluster version 3.4.23: install etcd 3.4 or 3.5,"},
+		"3.6.4 is too new for a cluster that runs 3.4.23: install etcd 3.4 or 3.5,"},
 	{"3.7.1", {"3.5.16", ""}, "", false, "install etcd 3.5 or 3.6,"},
 	{"4.0.0", {"3.7.1", ""}, "", false, "too new"},
 	{"3.10.0", {"3.9.1", ""}, "", false, NULL},
-	{"3.4.23", {"3.5.16", ""}, "", false, "3.4.23 is too old for the cluster version 3.5.16"},
+	{"3.4.23", {"3.5.16", ""}, "", false, "3.4.23 is too old for a cluster that runs 3.5.16"},
 	{"", {"3.4.23", ""}, "", false, "too old"},
 	/* during an upgrade */
 	{"3.4.23", {"3.5.16", "3.4.23"}, "", false, NULL},
 	{"3.5.16", {"3.4.23", "3.5.16"}, "", false, NULL},
-	{"3.6.4", {"3.5.16", "3.4.23"}, "", false, "too new for the cluster version 3.4.23"},
-	{"3.4.23", {"3.4.23", "3.6.4"}, "", false, "too old for the cluster version 3.6.4"},
+	{"3.6.4", {"3.5.16", "3.4.23"}, "", false, "too new for a cluster that runs 3.4.23"},
+	{"3.4.23", {"3.4.23", "3.6.4"}, "", false, "too old for a cluster that runs 3.6.4"},
 	/* with data */
 	{"3.4.23", {"", ""}, "3.4.0", false, NULL},
 	{"3.5.16", {"", ""}, "3.4.0", false, NULL},
@@ -42,7 +42,7 @@ static const struct {
 	{"3.6.4", {"3.4.23", ""}, "3.5.0", false, NULL}, /* the list of members is outdated */
 	/* data that have no version yet */
 	{"3.6.4", {"", ""}, "3.0.0", false, NULL},
-	{"3.6.4", {"3.4.23", ""}, "3.0.0", false, "too new for the cluster version"},
+	{"3.6.4", {"3.4.23", ""}, "3.0.0", false, "too new for a cluster that runs"},
 	/* the way to 3.6 */
 	{"3.6.4", {"3.5.30", "3.5.16"}, "3.5.0", false, "can't follow etcd 3.5.16"},
 	{"3.6.4", {"3.5.9", "3.5.30"}, "", false, "can't follow etcd 3.5.9"},

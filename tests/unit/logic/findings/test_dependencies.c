@@ -112,7 +112,7 @@ START_TEST(ports)
 	d->listen_error = "in use";
 	expect_finding("listen", "no other server can connect to mgt1: in use");
 	d->socket_taken = "/run/api.sock";
-	expect_finding("socket", "can't listen at /run/api.sock");
+	expect_finding("socket", "can't listen on /run/api.sock");
 }
 END_TEST
 
