@@ -21,7 +21,7 @@ from .wal import cluster_of
 
 # What a server says while etcd starts or changes its members. The error asks for the same command again.
 NOT_READY = re.compile("(does not answer|is not responding) yet|was started, but (does not answer|is not responding)|"
-                       "run the same command again|"
+                       "run the same command again|has not reported yet which servers|"
                        "cannot take a member now|cannot accept a new member|does not have quorum")
 # Seconds. A server that joins may first wait for its present collective.
 COMMAND_TIMEOUT = 120

@@ -59,7 +59,7 @@ def test_a_preference_may_be_an_expression_and_has_to_name_a_candidate(world):
     mgt1, _ = world.collective(2)
     mgt1.run(f"nodedefine n1-n2 {ON_MGT1}")
     assert mgt1.run("nodeattrib n1", PREFERRED) == f"n1: {PREFERRED}:\n"
-    assert "mtg2 is no member of the collective" in mgt1.on_nodes("nodeattrib", "n1", f"{PREFERRED}=mtg2").err
+    assert "mtg2 is not a member of the collective" in mgt1.on_nodes("nodeattrib", "n1", f"{PREFERRED}=mtg2").err
     assert wait_finding(mgt1, "ignored_preference")["text"].endswith("not among its candidates: n1")
     assert f"{PREFERRED}: mtg2" in mgt1.run("nodeattrib n1 collective --blame")
     mgt1.run("nodeattrib n1-n2", PREFERRED + "=mgt{n1}", "collective.managercandidates=mgt1")
