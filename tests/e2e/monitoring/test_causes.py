@@ -46,7 +46,7 @@ def test_what_the_next_start_needs(new_site, tmp_path):
                 (content(mgt2.path("privkey.pem"), lambda _: first.backup()["privkey.pem"]), "files", "member's key"),
                 (option(mgt2, "member", "name", "mtg2"), "config_invalid", "member.name is mtg2"),
                 (option(mgt2, "paths", "etcd_dir", mgt2.path("elsewhere")), "files", "elsewhere/data is missing"),
-                (option(mgt2, "member", "address", "192.0.2.77"), "config_invalid", "can't listen at 192.0.2.77"),
+                (option(mgt2, "member", "address", "192.0.2.77"), "config_invalid", "can't listen on 192.0.2.77"),
                 (option(mgt2, "etcd", "peer_port", taken.getsockname()[1]), "config_invalid", "etcd.peer_port"),
                 (moved(os.path.join(mgt2.home, "bin")), "etcd_server", "is missing or not executable")):
             with fault:
