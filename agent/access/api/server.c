@@ -125,8 +125,9 @@ static void server_refuse(struct api_server *server, int fd, const char *who)
 	if (!log_limit_pass(&server->over_limit, loop_now(server->loop), &left_out))
 		return;
 	if (left_out)
-		log_warning("api", "%s refused: too many connections (and %u others before it)",
-			who, left_out);
+		log_warning("api",
+			"%s refused: too many connections (%u similar messages suppressed)", who,
+			left_out);
 	else
 		log_warning("api", "%s refused: too many connections", who);
 }

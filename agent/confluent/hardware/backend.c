@@ -79,7 +79,7 @@ static void backend_on_piece(const void *data, size_t len, void *arg)
 	int rc = tunnel_send(b->tunnel, FRAME_TEXT, data, len);
 
 	if (rc < 0)
-		b->ops.closed(rc, "the connection has ended", b->arg);
+		b->ops.closed(rc, "the connection was closed", b->arg);
 	else if (tunnel_queued(b->tunnel) <= TUNNEL_CONGESTED)
 		file_reader_next(b->reader);
 }
@@ -119,7 +119,7 @@ static void backend_on_file_end(int rc, const char *why, uint64_t size, void *ar
 	if (rc == 0)
 		rc = backend_send_waiting(b, &err);
 	if (rc < 0)
-		b->ops.closed(rc, *err.text ? err.text : "the connection has ended", b->arg);
+		b->ops.closed(rc, *err.text ? err.text : "the connection was closed", b->arg);
 }
 
 static int backend_begin_file(struct backend *b, int fd, const char *name, const void *announcement,
@@ -233,7 +233,7 @@ int backend_send(
 	rc = b->reader ? backend_keep(b, type, body, len, NULL)
 		       : tunnel_send(b->tunnel, type, body, len);
 	if (rc == -EPIPE)
-		return err_set(err, rc, "the connection has ended");
+		return err_set(err, rc, "the connection was closed");
 	return rc < 0 ? err_set(err, rc, "it cannot accept more requests now") : 0;
 }
 

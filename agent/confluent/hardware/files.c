@@ -221,7 +221,7 @@ static int writing_check_space(const struct writing *job, struct err *err)
 	if (left >= (uint64_t)fs.f_blocks * unit / 20 + job->len)
 		return 0;
 	return err_set(err, -ENOSPC,
-		"the passed file does not fit into %s, where %llu MiB are free", job->folder,
+		"not enough space for the passed file in %s: %llu MiB available", job->folder,
 		(unsigned long long)(left >> 20));
 }
 

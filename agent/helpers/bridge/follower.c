@@ -95,7 +95,7 @@ static void follower_on_probe(const struct dialog_answer *answer, void *arg)
 		return;
 	}
 	if (!applied)
-		log_debug("bridge", "a call has had no effect on %s %s", mirror_probe(mirror),
+		log_debug("bridge", "a call had no effect on %s %s", mirror_probe(mirror),
 			answer->error);
 	mirror_done(mirror, applied);
 	f->call = CALL_NONE;

@@ -39,7 +39,7 @@ static void invite_on_answer(const struct dialog_answer *answer, void *arg)
 	} else {
 		bridge_move(b, BRIDGE_WAITING, "it has no leader");
 		if (!text_eq(status, "Success"))
-			sm_trouble(&b->sm, "the order to join has failed: %s",
+			sm_trouble(&b->sm, "the request to join failed: %s",
 				status ? status : answer->error);
 	}
 }

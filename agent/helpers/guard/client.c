@@ -161,7 +161,7 @@ static char *guard_client_explain(const struct guard_client *client)
 			"hardware.socket, and restart collectived and collectived-guard",
 			unit);
 	return xasprintf(
-		"nodes have no consoles here, because the guard can't end %s (hardware.unit): %s",
+		"nodes have no consoles here, because the guard cannot kill %s (hardware.unit): %s",
 		unit, group_error(client->rc));
 }
 

@@ -277,7 +277,7 @@ static void supervisor_try(struct supervisor *s)
 	if (s->missing)
 		why = xstrdup(installed_trouble(s->installed));
 	else if (s->damaged)
-		why = xasprintf("etcd's data are damaged: %s has no *.wal file", s->wal);
+		why = xasprintf("etcd's data is damaged: %s has no *.wal file", s->wal);
 	if (!why) {
 		supervisor_start_etcd(s);
 		return;
@@ -410,7 +410,7 @@ static void supervisor_on_restored(int rc, const char *why, void *arg)
 	struct supervisor *s = arg;
 
 	if (rc == 0)
-		log_info("supervisor", "etcd's data were restored from a snapshot");
+		log_info("supervisor", "etcd's data was restored from a snapshot");
 	server_answer(s->server, s->restore_reply, rc, why);
 	restorer_free(TAKE(s->restorer));
 	supervisor_step(s);

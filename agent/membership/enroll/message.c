@@ -168,7 +168,7 @@ static int get_port(const json *object, const char *what, int *ret, struct err *
 	if (json_i64(object, what, &port, err) < 0)
 		return -EBADMSG;
 	if (port < 1 || port > 65535)
-		return err_set(err, -EBADMSG, "'%s' is not between 1 and 65535", what);
+		return err_set(err, -EBADMSG, "'%s' must be between 1 and 65535", what);
 	*ret = (int)port;
 	return 0;
 }

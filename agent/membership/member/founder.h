@@ -12,7 +12,7 @@
 #include "base/list.h"
 
 /* The error while config.busy() is true. */
-#define FOUNDER_BUSY "another invite, join or gencert is under way"
+#define FOUNDER_BUSY "another invite, join or gencert is in progress"
 
 struct founder;
 struct own_etcd;

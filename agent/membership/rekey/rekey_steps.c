@@ -383,7 +383,7 @@ static int check_begin(const struct rekey_env *env, struct err *err)
 			"rekey --status");
 	if (change && change->stage != REKEY_DONE && !is_new_key_lost(env, change))
 		return err_set(err, -EBUSY,
-			"a change of the collective key is under way, started by %s: see "
+			"a change of the collective key is in progress, started by %s: see "
 			"collective rekey --status",
 			change->by);
 	list_foreach (m, keyring_members(env->keyring), link) {

@@ -135,7 +135,8 @@ static int MUST_CHECK dump_options_parse(
 		return err_set(err, -EINVAL,
 			"'keys' must be \"password\", \"unencrypted\", \"none\" or \"confluent\"");
 	if (text_eq(ret->keys, "password") != (ret->password != NULL))
-		return err_set(err, -EINVAL, "'password' requires \"keys\":\"password\"");
+		return err_set(
+			err, -EINVAL, "'password' and \"keys\":\"password\" must be used together");
 	if (ret->redact && !text_eq(ret->keys, "none"))
 		return err_set(err, -EINVAL, "a redacted dump has no keys");
 	return 0;

@@ -757,6 +757,6 @@ void command_restore(struct command *cmd, const json *message)
 	else if (text_eq(step, "await"))
 		restore_await(cmd, message);
 	else
-		command_fail(cmd, "'step' must be \"begin\", \"add\" or \"commit\", \"snapshot\" "
+		command_fail(cmd, "'step' must be \"begin\", \"add\", \"commit\", \"snapshot\" "
 				  "or \"await\"");
 }

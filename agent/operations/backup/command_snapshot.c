@@ -370,7 +370,7 @@ static void order_on_made(
 	o->turn = 0;
 	err_clear(&o->error);
 	o->file = xasprintf("%s@%s", o->made.by, o->made.name);
-	log_info("etcd", "the snapshot %s was made in %s on request", o->file, o->folder);
+	log_info("etcd", "the snapshot %s was saved in %s on request", o->file, o->folder);
 	o->survey = snapshot_survey_new(o->cmd, order_send);
 }
 

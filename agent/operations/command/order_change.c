@@ -136,7 +136,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 	struct order there = {0};
 
 	if (reply->n_ops != 3)
-		return err_set(err, -EPROTO, "cannot parse etcd's answer");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	for (size_t i = 0; i < 3; i++)
 		kv[i] = reply->ops[i].n_kvs ? reply->ops[i].kvs : NULL;
 	if (kv[2])

@@ -175,7 +175,7 @@ static void pause_go(struct command *cmd)
 	const struct order_change_spec spec = {
 		.path = KEY_PAUSE,
 		.order = &order,
-		.exists = "automatic moves are paused already",
+		.exists = "automatic moves are already paused",
 		.kind = HISTORY_PAUSED,
 		.reason = *(char **)cmd->work,
 	};

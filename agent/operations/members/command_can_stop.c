@@ -260,7 +260,7 @@ static void can_stop_take_polls(struct can_stop *w)
 		stopping_set_unreached(etcd, w->others[i].name, w->others[i].unreached);
 	for (size_t i = 0; i < w->n_others; i++) {
 		if (stopping_is_cut_off(etcd, w->others[i].unreached))
-			err_set(&w->others[i].not_ready, 0, "it does not reach etcd on %.200s",
+			err_set(&w->others[i].not_ready, 0, "it cannot reach etcd on %.200s",
 				etcd->external ? "any working server" : w->others[i].unreached);
 		if (*w->others[i].not_ready.text)
 			w->without[w->n_without++] = w->others[i].name;

@@ -355,7 +355,7 @@ static void revoke_written(struct command *cmd)
 		command_fail(cmd, error->text);
 		return;
 	}
-	log_info("enroll", "the invitation of %s was revoked", cmd->name);
+	log_info("enroll", "the invitation for %s was revoked", cmd->name);
 	command_status(cmd, "Revoked the invitation of %s", cmd->name);
 }
 

@@ -44,7 +44,8 @@ static void gencert_on_made(int rc, const char *why, void *arg)
 	cmd->exclusive = false;
 	if (command_refused(cmd, rc, why))
 		return;
-	log_info("certificate", "made by command, serial %s", env->rt->identity->facts->serial);
+	log_info(
+		"certificate", "generated on request, serial %s", env->rt->identity->facts->serial);
 	if (env->parts->join_listener)
 		join_listener_certificate_changed(env->parts->join_listener);
 	command_status(cmd, "Certificate generated successfully");
@@ -119,7 +120,7 @@ static void adopt_ready(struct command *cmd, bool late UNUSED)
 		command_waited(cmd);
 		command_when_written(cmd, adopt_go);
 	} else if (loop_now(cmd->env->rt->loop) >= *deadline) {
-		command_fail(cmd, "the former data of this server's etcd are not archived yet: see "
+		command_fail(cmd, "this server's previous etcd data is not archived yet: see "
 				  "collective show -v, and run collective adopt again");
 	} else {
 		loop_timer_after(cmd->deadline, ADOPT_POLL);
@@ -280,7 +281,7 @@ static void resign_ready(struct command *cmd, bool late)
 		command_fail(
 			cmd, "no other active member is eligible to lead, so this one leads again");
 	else if (late)
-		command_fail(cmd, "resigned, but nobody leads yet: see collective show");
+		command_fail(cmd, "resigned, but there is no leader yet: see collective show");
 }
 
 void command_resign(struct command *cmd, const json *message UNUSED)

@@ -202,7 +202,7 @@ static int claim_verdict(const struct etcd_reply *reply, struct err *err, void *
 	size_t broken = c->n;
 
 	if (reply->n_ops != 2 * c->n)
-		return err_set(err, -EPROTO, "cannot parse etcd's answer");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	c->etcd.active = 0;
 	for (size_t i = 0; i < c->n; i++) {
 		const struct etcd_op_reply *active = &reply->ops[2 * i], *claim = active + 1;

@@ -252,7 +252,7 @@ static void call_take_reply(struct etcd_call *call, const struct etcd_reply *rep
 	if ((kind == &kinds[KIND_KEEPALIVE] || kind == &kinds[KIND_GRANT]) &&
 		reply->lease != call->lease) {
 		etcd_error_set(&call->error, ETCD_ERROR_TRANSPORT,
-			"the answer is about lease %" PRId64 ", not %" PRId64, reply->lease,
+			"the response is for lease %" PRId64 ", not %" PRId64, reply->lease,
 			call->lease);
 		call_attempt_failed(call, false);
 		return;
@@ -366,7 +366,7 @@ static void call_expire(struct etcd_call *call)
 	if (call->request) {
 		call->maybe = true;
 		etcd_error_set(
-			&call->error, ETCD_ERROR_TRANSPORT, "timed out waiting for an answer");
+			&call->error, ETCD_ERROR_TRANSPORT, "timed out waiting for a response");
 		call->said_by = call->endpoint;
 		if (waited >= call->attempt / 2) {
 			etcd_session_broken(call->endpoint);

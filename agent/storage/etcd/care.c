@@ -276,7 +276,7 @@ const char *etcd_care_remedy(const char *errors)
 {
 	if (strstr(errors, "CORRUPT"))
 		return "etcd's replicas differ, and etcd refuses all changes (alarm CORRUPT): on "
-		       "the server whose data are wrong, stop collectived-etcd and remove the "
+		       "the server whose data is wrong, stop collectived-etcd and remove the "
 		       "folder data in paths.etcd_dir; then run `collective etcdctl alarm disarm`";
 	if (strstr(errors, "NOSPACE"))
 		return "etcd's database is full, and etcd refuses changes (alarm NOSPACE): the "

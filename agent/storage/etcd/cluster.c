@@ -288,7 +288,7 @@ static void cluster_on_deadline(void *arg)
 	call->maybe |= call->request && call->kind->change;
 	if (call->request || call->error.kind == ETCD_ERROR_NONE)
 		etcd_error_set(
-			&call->error, ETCD_ERROR_TRANSPORT, "timed out waiting for an answer");
+			&call->error, ETCD_ERROR_TRANSPORT, "timed out waiting for a response");
 	cluster_fail(call);
 }
 

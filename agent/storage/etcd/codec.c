@@ -286,9 +286,9 @@ void etcd_reply_done(struct etcd_reply *reply)
 int etcd_json_parse(json **ret, const char *body, size_t len, struct err *err)
 {
 	if (json_parse(body, len, ret, err) < 0)
-		return err_wrap(err, -EPROTO, "the answer");
+		return err_wrap(err, -EPROTO, "invalid response");
 	if (!json_is_object(*ret))
-		return err_set(err, -EPROTO, "the answer is not a JSON object");
+		return err_set(err, -EPROTO, "the response is not a JSON object");
 	return 0;
 }
 
@@ -516,11 +516,11 @@ int etcd_decode_keepalive(struct etcd_reply *ret, const char *body, size_t len, 
 	if (rc < 0)
 		return -EPROTO;
 	if (rc == 0)
-		return err_set(err, -EPROTO, "the answer is empty or truncated");
+		return err_set(err, -EPROTO, "the response is empty or truncated");
 	if (decoder_init(&d, message, message_len, err) < 0)
 		return -EPROTO;
 	if (json_get(d.root, "error"))
-		return err_set(err, -EREMOTEIO, "the answer is an error");
+		return err_set(err, -EREMOTEIO, "the response is an error");
 	if (!json_is_object(json_get(d.root, "result")))
 		return err_set(err, -EPROTO, "'result' is missing");
 	if (decode_lease(&d, json_get(d.root, "result"), err) < 0)
@@ -565,7 +565,7 @@ int etcd_decode_version(
 	size_t n;
 
 	if (json_parse(body, len, &root, err) < 0)
-		return err_wrap(err, -EPROTO, "the answer");
+		return err_wrap(err, -EPROTO, "invalid response");
 	if (json_str(root, "etcdserver", &text, err) < 0)
 		return -EPROTO;
 	n = strspn(text, "0123456789.abcdefghijklmnopqrstuvwxyz-+~");

@@ -437,7 +437,7 @@ static void watch_on_done(const struct http_response *response, void *arg)
 	whole.len = watch->head.len;
 	if (!etcd_http_failed(&whole, &error))
 		etcd_error_set(&error, ETCD_ERROR_TRANSPORT,
-			watch->not_a_stream ? "the answer is not a stream of JSON objects"
+			watch->not_a_stream ? "the response is not a stream of JSON objects"
 					    : "etcd closed the stream");
 	if (response->rc < 0)
 		etcd_session_broken(watch->endpoint);

@@ -76,7 +76,7 @@ static int numbers_verdict(const struct etcd_reply *reply, struct err *err, void
 	const struct etcd_kv *record, *kv;
 
 	if (reply->n_ops != 2)
-		return err_set(err, -EPROTO, "etcd's answer can't be parsed");
+		return err_set(err, -EPROTO, "cannot parse etcd's response");
 	record = reply->ops[0].n_kvs ? reply->ops[0].kvs : NULL;
 	kv = reply->ops[1].n_kvs ? reply->ops[1].kvs : NULL;
 	if (!record || record->mod_revision != n->record_rev)
@@ -89,7 +89,7 @@ static int numbers_verdict(const struct etcd_reply *reply, struct err *err, void
 	if (n->first > NUMBERS_MAX - n->count)
 		return err_set(err, -ERANGE,
 			"%s is %" PRId64 ": no node numbers are left; set it to a smaller number "
-					 "that no id.index uses",
+			"that no id.index uses",
 			n->key, n->first);
 	/* another member has reserved numbers, so somebody makes progress in each round */
 	return CHANGE_AT_ONCE;

@@ -180,7 +180,7 @@ START_TEST(a_unit_that_the_guard_can_not_end_is_named)
 		int rc;
 		const char *why;
 	} answers[] = {{-ENOENT, "no process of confluent.service"},
-		{-EPERM, "can't end confluent.service (hardware.unit): it contains the guard "
+		{-EPERM, "cannot kill confluent.service (hardware.unit): it contains the guard "
 			 "itself"}};
 
 	guard_starts();

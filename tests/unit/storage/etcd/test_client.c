@@ -271,7 +271,7 @@ static const struct {
 	{504, "{\"code\":4, \"message\":\"context deadline exceeded\"}", ETCD_UNKNOWN,
 		ETCD_ERROR_UNAVAILABLE, "deadline", 0},
 	{502, "<html>Bad Gateway</html>", ETCD_UNKNOWN, ETCD_ERROR_TRANSPORT, "502", 0},
-	{200, "garbage", ETCD_UNKNOWN, ETCD_ERROR_TRANSPORT, "the answer", 0},
+	{200, "garbage", ETCD_UNKNOWN, ETCD_ERROR_TRANSPORT, "invalid response", 0},
 	{200, "{}", ETCD_UNKNOWN, ETCD_ERROR_TRANSPORT, "cluster_id", 0},
 	{503, "{\"code\":14, \"message\":\"etcdserver: no leader\"}", ETCD_OK, ETCD_ERROR_NONE, "",
 		1},

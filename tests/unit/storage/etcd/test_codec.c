@@ -98,8 +98,8 @@ START_TEST(invalid_answers_are_refused_with_the_field)
 		const char *body;
 		const char *said;
 	} bad[] = {
-		{"", "the answer"},
-		{"nonsense", "the answer"},
+		{"", "invalid response"},
+		{"nonsense", "invalid response"},
 		{"[]", "not a JSON object"},
 		{"{}", "header/cluster_id"},
 		{"{\"header\":{}}", "cluster_id"},
@@ -114,7 +114,7 @@ START_TEST(invalid_answers_are_refused_with_the_field)
 		{"{" HEADER_34 ",\"kvs\":[{\"value\":\"YQ==\",\"mod_revision\":\"1\"}]}", "no key"},
 		{"{" HEADER_34 ",\"kvs\":[{\"key\":\"YQ==\"}]}", "no revision"},
 		{"{" HEADER_34 ",\"more\":\"yes\"}", "more"},
-		{"{" HEADER_34 "} {}", "the answer"},
+		{"{" HEADER_34 "} {}", "invalid response"},
 	};
 	struct etcd_reply reply = {.lease = 7};
 	struct err err = {""};
