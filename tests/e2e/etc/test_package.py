@@ -308,7 +308,7 @@ def test_a_hook_may_do_what_root_may(boot):
     assert re.search(r"manager-gained: /root/gained, .* ok",
                      machine.run("collective", "show", "-v"))
     machine.run("noderemove", "n3")
-    wait_until(lambda: "failed exited with status 3, said no such switch" in machine.run(
+    wait_until(lambda: "failed (exited with status 3), said no such switch" in machine.run(
         "collective", "show", "-v"), 15, "the other hook to fail")
     machine.run("systemctl", "stop", "collectived")
     machine.shell("kill -0 $(cat /var/lib/site/background)")

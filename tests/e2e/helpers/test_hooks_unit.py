@@ -124,7 +124,7 @@ def test_of_a_hook_that_fails_the_last_lines_are_quoted(member):
         "no route to the switch"]
     line = "step 1997 / step 1998 / step 1999 / step 2000 / no route to the switch"
     agent.process.wait_for_line(f"exited with status 3; output: {line}", 10)
-    assert f"failed exited with status 3, said {line}\n" in agent.collective("show", "-v").out
+    assert f"failed (exited with status 3), said {line}\n" in agent.collective("show", "-v").out
 
 
 def test_a_hook_that_can_not_be_run_or_is_killed_is_told_as_such(member):

@@ -72,7 +72,8 @@ def test_requests_need_no_etcd(members, world):
 def test_a_stopped_member_is_an_error_until_it_goes_on(members):
     assert power(members[0], "n2") == "on"
     members[1].stop()
-    assert "mgt2 is unreachable (it d" in power(members[0], "n2")  # doesn't answer any more, or in time
+    error = power(members[0], "n2")
+    assert any(f"mgt2 is unreachable ({why}" in error for why in ("the peer stopped responding", "timed out")), error
     assert power(members[0], "n3") == "on"
     members[1].cont()
     # its program may be started anew first, because its lease has expired meanwhile

@@ -90,7 +90,8 @@ def test_an_etcd_restored_from_an_older_state_is_noticed_and_reported(world):
         page = member.collective("adopt")
         assert (page.rc, page.out) == (0, "Accepted etcd as it is now\n"), page
     world.settled(members)
-    assert members[0].collective("adopt").rc == 1, "there is nothing to adopt any more"
+    again = members[0].collective("adopt")
+    assert again.rc == 1 and "nothing to adopt: etcd's cluster ID has not changed" in again.out + again.err, again
 
 
 @pytest.mark.usefixtures("short_leases")

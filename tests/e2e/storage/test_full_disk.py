@@ -115,7 +115,7 @@ def test_a_passed_file_that_does_not_fit_is_refused(world, small_disk, tmp_path)
         session.ask("create", "/nodes", {"name": "n1", "collective.manager": "mgt2"})
         session.send_descriptor({"filename": str(firmware), "mode": "rb"}, f.fileno())
         (frame,) = session.ask("create", "/nodes/n1/inventory/firmware/updates/active", {"filename": str(firmware)})
-        assert frame["error"].startswith("mgt2: the passed file does not fit into "), frame
+        assert frame["error"].startswith("mgt2: not enough space for the passed file in "), frame
         assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
     program.process.kill()
 
