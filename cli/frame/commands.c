@@ -440,6 +440,8 @@ void write_ago(struct output *w, const char *key, double value, const char *labe
 
 const char *client_remedy(const char *text)
 {
+	static const char restart[] =
+		" (the running collectived is older than this command: restart collectived)";
 	static const struct {
 		const char *text, *remedy;
 	} remedies[] = {
@@ -449,21 +451,11 @@ const char *client_remedy(const char *text)
 			" (the group in api.read_group may only read)"},
 		{"Collective does not have quorum", " (a majority of etcd's voters is unreachable: "
 						    "collective status shows which are down)"},
-		{"'console_log' is not an operation of the collective",
-			" (the running collectived is older than this command: restart "
-			"collectived)"},
-		{"'drain_stop' is not an operation of the collective",
-			" (the running collectived is older than this command: restart "
-			"collectived)"},
-		{"'undrain_stop' is not an operation of the collective",
-			" (the running collectived is older than this command: restart "
-			"collectived)"},
-		{"'rebalance_range' is not an operation of the collective",
-			" (the running collectived is older than this command: restart "
-			"collectived)"},
-		{"'assign_range' is not an operation of the collective",
-			" (the running collectived is older than this command: restart "
-			"collectived)"},
+		{"'console_log' is not an operation of the collective", restart},
+		{"'drain_stop' is not an operation of the collective", restart},
+		{"'undrain_stop' is not an operation of the collective", restart},
+		{"'rebalance_range' is not an operation of the collective", restart},
+		{"'assign_range' is not an operation of the collective", restart},
 		{"'assign' is not an operation of the collective",
 			" (the running collectived is older than this command: restart "
 			"collectived, or use collective claim)"},
