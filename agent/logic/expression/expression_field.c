@@ -134,9 +134,9 @@ static int field_advance(struct parser *p)
 		token->kind = EXPR_TOKEN_TEXT;
 		len = text_len(s, end);
 		if (!len)
-			return expr_eval_fail(
-				p->eval, "unterminated string (':' and '!' end a field even inside "
-					 "quotes: write \\x3a and \\x21)");
+			return expr_eval_fail(p->eval,
+				"unterminated string (':' and '!' end a field even inside "
+				"quotes: write \\x3a and \\x21)");
 	} else {
 		token->kind = EXPR_TOKEN_OPERATOR;
 		for (size_t i = 0; i < ARRAY_SIZE(operators) && !len; i++) {

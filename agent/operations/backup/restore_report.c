@@ -79,8 +79,7 @@ json *restore_report_problems(const struct backup *backup)
 {
 	size_t n = backup_problem_count(backup);
 	CLEANUP(freep)
-	char *text =
-		xasprintf("the backup has %zu problem%s, and nothing was written", n, PLURAL(n));
+	char *text = xasprintf("the backup has %zu problem%s; nothing was written", n, PLURAL(n));
 	json *answer = json_new_object();
 
 	json_set_str(answer, "error", text);

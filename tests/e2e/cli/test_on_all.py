@@ -55,7 +55,8 @@ def on_all(site, left_out=(), status=0, command=COMMAND, **user):
             session.path, session.process = path, process
             yield session
             errors = process.communicate(timeout=DEADLINE)[1]
-    assert [line.split()[1].rstrip(":") for line in errors.splitlines()] == list(left_out), errors
+    named = [line.replace(": skipping ", ": ").split()[1].rstrip(":") for line in errors.splitlines()]
+    assert named == list(left_out), errors
     assert process.returncode == status and not os.path.exists(os.path.dirname(path))
 
 

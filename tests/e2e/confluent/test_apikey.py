@@ -322,6 +322,7 @@ def test_the_port_of_a_server_that_is_alone_is_open_only_while_confluent_follows
         ask(alone, "g1")
     alone.term()
     follow(alone)
+    alone.start()
     wait_until(lambda: ask(alone, "g1", "::1"), 60, "a key")
 
 

@@ -42,7 +42,7 @@ def test_etcd_and_hooks_are_started_and_their_end_is_noticed(new_site, old_kerne
         f.write("#!/bin/sh\necho descriptors $(ls /proc/self/fd)\nexit 3\n")
     mgt1.run("nodedefine n1 collective.manager=mgt1")
     # The fourth descriptor is that of ls for the folder.
-    wait_until(lambda: "exited with status 3, said descriptors 0 1 2 3\n" in mgt1.collective("show", "-v").out, 60,
+    wait_until(lambda: "(exited with status 3), said descriptors 0 1 2 3\n" in mgt1.collective("show", "-v").out, 60,
                "the hook to have ended")
 
     first = mgt1.etcd.process.pid

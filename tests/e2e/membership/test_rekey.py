@@ -201,7 +201,7 @@ def test_secrets_are_read_and_written_while_one_joins_and_one_is_killed(world):
         third.stop()  # it is active, and can't say that it has the key
         begun.start()
         wait_until(lambda: how(first).get("waiting") == ["mgt3"], 10, "mgt3 to be waited for")
-        assert "under way" in first.ask("rekey")["error"], "a second one at the same time"
+        assert "in progress" in first.ask("rekey")["error"], "a second one at the same time"
         assert fourth.join(first, token).rc == 0
         third.process.expected_exit = True
         third.kill()
