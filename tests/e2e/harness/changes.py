@@ -337,7 +337,7 @@ class Journey:
     def rekey(self):
         def act():
             told = self.anyone().ask("rekey", timeout=5)
-            assert "under way" in told.get("error", ""), told
+            assert "in progress" in told.get("error", ""), told
 
         def is_over(member):
             facts = member.ask("rekey", query=True)

@@ -288,7 +288,7 @@ def test_who_gives_up_goes_on_with_the_present_etcd(moving):
     wait_until(lambda: mgt1.etcd.running, 20, "its etcd to start")
     migrated(mgt1, "stop", "The collective stays with its present etcd\n")
     mgt2.cont()
-    assert "it was ended by command" in command.communicate(timeout=20)[1]
+    assert "was stopped by an administrator" in command.communicate(timeout=20)[1]
     works(site, members, "early")
     wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
     refused(mgt2, "stop", "is not being moved")

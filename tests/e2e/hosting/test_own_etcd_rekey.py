@@ -25,7 +25,7 @@ def serves(server, files):
 
 def has_begun(answer):
     """It may also be that this is not known, because etcd was restarted in that moment."""
-    return "status" in answer or "under way" in answer.get("error", "")
+    return "status" in answer or "in progress" in answer.get("error", "")
 
 
 def is_over(member):
