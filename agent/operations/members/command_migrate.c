@@ -173,7 +173,8 @@ static void migrate_stop(struct command *cmd)
 		.build = stopping_build, .verdict = stopping_verdict, .done = stopping_on_done};
 	struct stopping *stopping;
 	struct err err = {""};
-	bool stopped = migrator_stop(cmd->env->migration, "it was ended by command");
+	bool stopped =
+		migrator_stop(cmd->env->migration, "the migration was stopped by an administrator");
 
 	if (!member_quorum(cmd->env->parts->member) && stopped) {
 		command_status(cmd, STAYS);
