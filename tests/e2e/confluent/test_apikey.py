@@ -361,7 +361,8 @@ def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(new_si
 def test_a_rollback_outlasts_a_loss_of_quorum(new_site, short_leases):
     one, _ = start_pair(new_site)
     one.run("nodedefine i1-i2 deployment.apiarmed=once")
-    ask(one, "i2")  # the barrier is slow while a new member waits for its bridge, and TCP would back off meanwhile
+    # An agent without a bridge waits 30 s for one, and refuses keys meanwhile.
+    wait_until(lambda: ask(one, "i2"), 60, "the first key")
     with lost_answer(one, "i1"):
         one.world.cut_off(one)
     # Whether the first attempt is sent in vain or refused at once depends on when the lease ends.

@@ -14,10 +14,12 @@ import pytest
 from harness import released
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT
-from harness.confluents import StandIns
+from harness.confluents import RealConfluents, StandIns
 from harness.findings import findings
 from harness.follower import crypt
+from harness.follower_database import VERSIONS
 from harness.following import DEADLINE
+from harness.hosting import External
 from harness.networks import AGENT_PORT, Namespaces
 from harness.node_key import Handshake, register
 from harness.wait import holds_for, wait_until
@@ -32,7 +34,9 @@ def join(site, server, *options):
 
 @pytest.fixture(scope="module", name="site")
 def make_racks(shared_site):
-    site = shared_site(network=Namespaces())
+    # different versions of confluent would be a finding
+    confluents = RealConfluents() if CONFLUENT else StandIns(versions=VERSIONS[:1])
+    site = shared_site(network=Namespaces(), confluent=confluents)
     site.heads = [site.server(f"mgt{number}") for number in (1, 2, 3)]
     site.racks = [site.server(f"sn{number}") for number in (1, 2, 3)]
     hosts = [server.agent.host for server in site.racks]
@@ -267,8 +271,9 @@ def test_an_upgrade_replaces_no_master_key(new_site, each_etcd):
     assert (server.master_key, server.state()["loads"]) == (key, loads)
 
 
-def test_a_member_without_the_collective_key_leaves_its_stored_master_key(new_site, each_etcd):
-    site = new_site(etcd=each_etcd, confluent=StandIns()).start(1)
+def test_a_member_without_the_collective_key_leaves_its_stored_master_key(new_site):
+    """With the built-in etcd, the member would get the key along with the new certificates."""
+    site = new_site(etcd=External(), confluent=StandIns()).start(1)
     server = site.server("mgt2")
     server.revive()
     site.join(server.agent)

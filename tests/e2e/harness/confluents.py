@@ -24,8 +24,8 @@ class StandIns:
     needs_wire = False
     complaint = "failure:|Traceback"  # in the output of a server's processes
 
-    def __init__(self, prepare=None):
-        self.prepare = prepare
+    def __init__(self, prepare=None, versions=VERSIONS):
+        self.prepare, self.versions = prepare, versions
         self.site = None
 
     def attach(self, site):
@@ -38,7 +38,7 @@ class StandIns:
         return server
 
     def make_server(self, agent):
-        return Server(agent, VERSIONS[len(self.site.servers) % len(VERSIONS)])
+        return Server(agent, self.versions[len(self.site.servers) % len(self.versions)])
 
     def bmc(self, _):
         """The attributes of a node that has power and a console."""

@@ -387,4 +387,4 @@ def test_a_member_of_release_0_1_is_named(moving):
     old.start()
     assert old.join(mgt1, token).rc == 0
     site.settled([mgt1, old])
-    refused(mgt1, "own", "runs on mgt2: upgrade it there")
+    refused(mgt1, "own", "runs on mgt2, can't switch to another etcd: upgrade it there")

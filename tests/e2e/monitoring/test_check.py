@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from harness import released
+from harness import detached, released
 from harness.confluent import CONFLUENT
 from harness.deploying import DeadMount, Deployers, run
 from harness.findings import wait_finding, wait_no_finding
@@ -329,12 +329,12 @@ def test_the_cheap_tests_become_findings_and_go_away(stand_ins):
 
 
 def inspectors(agent):
-    """The agent's child processes."""
+    """The agent's child processes, except etcd's supervisor."""
     pids = []
     for task in pathlib.Path(f"/proc/{agent.process.pid}/task").iterdir():
         with contextlib.suppress(OSError):
             pids += (task / "children").read_text().split()
-    return pids
+    return set(pids) - {str(one.pid) for one in detached.find(agent.home, detached.SUPERVISOR)}
 
 
 @pytest.mark.takes(35)

@@ -229,7 +229,7 @@ def test_the_certificates_for_an_external_etcd_expire(new_site, tmp_path):
     wait_until(lambda: any("(etcd.certificate) expires on" in row["text"]
                            for row in findings(mgt1, "etcd_certificate", "mgt2")), 30, "the member's certificate")
     clock.set_wall(31 * DAY)
-    wait_until(lambda: any("(etcd.ca) has expired" in row["text"] for row in findings(mgt1)), 30, "the authority")
+    wait_until(lambda: any("(etcd.ca) expired on" in row["text"] for row in findings(mgt1)), 30, "the authority")
     clock.set_wall(0)
     wait_no_finding(mgt1)
 
