@@ -62,6 +62,8 @@ void invite_on_timer(void *arg);
 void greeting_begin(struct bridge *b, int fd, struct stream *agent);
 void greetings_free(struct bridge *b);
 
+/* Confluent has asked to follow. True: call follower_begin(). Ends a load that confluent has abandoned. */
+bool follower_admit(struct bridge *b);
 /* Takes a connection on which confluent has asked to follow, and sends the database. */
 void follower_begin(struct bridge *b, struct stream *stream);
 void follower_end(struct bridge *b, const char *why);

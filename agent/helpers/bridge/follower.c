@@ -34,6 +34,7 @@ struct follower {
 	bool unacknowledged;
 	struct loop_timer *keepalive;
 	bool loaded;
+	bool crossed; /* confluent has asked to follow again during the load */
 	enum { CALL_NONE, CALL_SENT, CALL_PROBED } call;
 	usec_t called_at; /* the end of the last call with a probe */
 	struct loop_timer *pause;
@@ -302,6 +303,27 @@ static int follower_send_database(struct follower *f)
 		rc = stream_send(f->stream, database.data, database.len);
 	buf_wipe(&database);
 	return rc;
+}
+
+/*
+ * A join and confluent's own attempt may cross; the second connection would only make it load again. One that goes on asking
+ * has abandoned the load and left its connection open, as version 4 does when Python collects the task that loads.
+ */
+bool follower_admit(struct bridge *b)
+{
+	struct follower *f = b->follower;
+
+	if (!f)
+		return b->surveyed;
+	if (f->loaded)
+		return false;
+	if (!f->crossed) {
+		f->crossed = true;
+		return false;
+	}
+	b->failed_loads++;
+	follower_end(b, "it has abandoned the load");
+	return b->surveyed;
 }
 
 void follower_begin(struct bridge *b, struct stream *stream)

@@ -173,8 +173,7 @@ static void greeting_on_readable(struct buf *received, void *arg)
 		return;
 	}
 	operation = message_text(first, "collective/operation");
-	/* a join and confluent's own attempt may cross; the second connection would only make it load again */
-	if (text_eq(operation, "connect") && !g->b->follower && g->b->surveyed) {
+	if (text_eq(operation, "connect") && follower_admit(g->b)) {
 		follower_begin(g->b, TAKE(g->stream));
 		greeting_free(g);
 		return;
