@@ -3,7 +3,7 @@
 #
 # Makes a minimal Debian 12 in FOLDER with debootstrap (or uses the one that it made there before,
 # when KEEP_FRESH=1), copies a clone of this tree into it, and runs ./bootstrap demo and
-# ./bootstrap check (or those named) in a chroot of it. Needs root and debootstrap; the mirror is the
+# ./bootstrap check (or those named) in it. Needs root and debootstrap; the mirror is the
 # one this host's apt uses. What each run printed is left in FOLDER.NAME.log, with its time.
 set -eu
 
@@ -17,13 +17,18 @@ shift
 mirror=$(apt-get indextargets --format '$(REPO_URI) $(RELEASE)' 'Created-By: Packages' |
 	awk '$2 == "bookworm" { print $1; exit }')
 
-# shellcheck disable=SC2317
-unmount() {
-	for point in dev/shm dev/pts dev proc; do
-		if mountpoint -q "$fresh/$point"; then
-			umount "$fresh/$point" || umount -l "$fresh/$point"
-		fi
-	done
+# Runs a command with the fresh system as its root. In a chroot, tests could not make mount namespaces of their own.
+inside() {
+	# shellcheck disable=SC2016
+	unshare --mount sh -ec '
+		mount --bind "$0" "$0"
+		cd "$0"
+		for point in proc sys dev; do
+			mount --rbind "/$point" "$point"
+		done
+		pivot_root . mnt
+		umount --lazy /mnt
+		exec "$@"' "$(realpath "$fresh")" "$@"
 }
 
 if [ "${KEEP_FRESH-}" != 1 ] || [ ! -x "$fresh/bin/sh" ]; then
@@ -33,12 +38,6 @@ if [ "${KEEP_FRESH-}" != 1 ] || [ ! -x "$fresh/bin/sh" ]; then
 		exit 1
 	}
 fi
-trap unmount EXIT
-trap 'exit 130' INT TERM
-mount -t proc proc "$fresh/proc"
-mount --bind /dev "$fresh/dev"
-mount -t devpts devpts "$fresh/dev/pts" 2>/dev/null || :
-mount -t tmpfs tmpfs "$fresh/dev/shm" 2>/dev/null || :
 for file in /etc/resolv.conf /etc/hosts; do
 	[ ! -e "$file" ] || cp -L "$file" "$fresh$file"
 done
@@ -47,11 +46,11 @@ apt-config dump 2>/dev/null | grep -i '^Acquire::https*::proxy' >"$fresh/etc/apt
 
 rm -rf "$fresh/root/collective"
 git clone -q "$top" "$fresh/root/collective"
-echo "packages before: $(chroot "$fresh" dpkg-query -W | wc -l)"
+echo "packages before: $(inside dpkg-query -W | wc -l)"
 status=0
 for name in "$@"; do
 	began=$(date +%s)
-	if chroot "$fresh" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
+	if inside env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
 		sh -c "cd /root/collective && ./bootstrap $name" >"$fresh.$name.log" 2>&1 </dev/null; then
 		outcome=passed
 	else
