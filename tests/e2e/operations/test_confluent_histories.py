@@ -88,7 +88,11 @@ def is_stale(theirs, dump, node, attribute):
 def differences(theirs, ours):
     """The groups have to be equal. Returns (node, attribute) for each value that is not."""
     def value(side, node, attribute):
-        return side["nodes"][node].get(attribute, {}).get("value") or ""
+        item = side["nodes"][node].get(attribute, {})
+        # After a failed rename, confluent shows the result for the node's former name. The import evaluates anew.
+        if side is theirs and "expression" in item:
+            return item["expression"].format(node=node)
+        return item.get("value") or ""
 
     assert ours["groups"] == theirs["groups"] and ours["groups"]["gpu"] == ["n5", "n6"]
     places = [(node, attribute) for node in theirs["nodes"] for attribute in ATTRIBUTES]
