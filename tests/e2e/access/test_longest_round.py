@@ -180,7 +180,7 @@ def error_of(agent, name, case):
 def longest_round(agent, seen):
     """In ms, of the rounds after line `seen` of the log. The request ends the last one, and marks the log."""
     def lines():
-        return [text for _, text in list(agent.process.lines)[seen:]]
+        return [text for _, text in agent.process.lines[seen:]]
     assert "error" not in agent.ask("invite", name=f"mark{seen}")
     wait_until(lambda: any(f"mark{seen}" in line for line in lines()), 60, "the log to be read")
     assert "error" not in agent.ask("revoke", name=f"mark{seen}")

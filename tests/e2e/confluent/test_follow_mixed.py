@@ -64,8 +64,8 @@ def test_a_fed_manager_drives_the_outlets_and_bays_of_its_nodes(following):
     program = following.fed[0]
     wait_until(lambda: set(program.nodes()) == {"n2", "box"}, DEADLINE, "the program to be fed")
     for path in ("/nodes/n2/power/inlets/all", "/nodes/n2/power/reseat"):
-        following.servers[0].agent.request("retrieve", path)
-        assert path in str(program.asked())
+        answer = following.servers[0].agent.request("retrieve", path)
+        assert ("retrieve", path) in program.asked(), answer
 
 
 @pytest.mark.takes(5)

@@ -1,6 +1,7 @@
 """A child process with its log: every line stamped with the monotonic time it came in at."""
 
 import os
+import select
 import shutil
 import signal
 import subprocess
@@ -9,6 +10,8 @@ import time
 
 # With a preexec_fn in its place, Python would copy the whole worker's page tables for each process.
 DIE_WITH_PARENT = [shutil.which("setpriv"), "--pdeathsig", "KILL", "--"]
+# A pipe holds 16 pages, so one read of this size empties it.
+PIPE_CAPACITY = 16 * os.sysconf("SC_PAGE_SIZE")
 
 
 class Process:
@@ -17,22 +20,45 @@ class Process:
     def __init__(self, title, argv, env=None, cwd=None, stdin=None):
         self.title = title
         self.argv = argv
-        self.lines = []
         self.stopped = False
         self.expected_exit = False
+        self._lines = []
+        self._partial = b""
         self._new = threading.Condition()
         self.started = time.monotonic()
         self.popen = subprocess.Popen(
             [*DIE_WITH_PARENT, *argv], env=env, cwd=cwd, stdin=stdin or subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT)
+        os.set_blocking(self.popen.stdout.fileno(), False)
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 
     def _read(self):
-        for raw in self.popen.stdout:
-            with self._new:
-                self.lines.append((time.monotonic(), raw.decode("utf-8", "replace").rstrip("\n")))
-                self._new.notify_all()
+        readable = select.poll()
+        readable.register(self.popen.stdout, select.POLLIN)
+        while self._drain():
+            readable.poll()
+
+    def _drain(self):
+        """Collects what is in the pipe now. Returns False at the end of the output."""
+        with self._new:
+            try:
+                data = os.read(self.popen.stdout.fileno(), PIPE_CAPACITY)
+            except BlockingIOError:
+                return True
+            *complete, self._partial = (self._partial + data).split(b"\n")
+            if not data and self._partial:
+                complete, self._partial = [self._partial], b""
+            self._lines += [(time.monotonic(), raw.decode("utf-8", "replace")) for raw in complete]
+            self._new.notify_all()
+            return bool(data)
+
+    @property
+    def lines(self):
+        """Includes every line written before the call, even if the reader thread has not run since."""
+        with self._new:
+            self._drain()
+            return list(self._lines)
 
     @property
     def pid(self):
@@ -47,14 +73,14 @@ class Process:
         """All it has said; of one that has ended, to its last line."""
         if not self.running:
             self._reader.join(2)
-        return "\n".join(line for _, line in list(self.lines))
+        return "\n".join(line for _, line in self.lines)
 
     def wait_for_line(self, needle, deadline, since=0):
         """The first (time, line) with needle in it, from index `since` on."""
         end = time.monotonic() + deadline
         with self._new:
             while True:
-                for stamp, line in self.lines[since:]:
+                for stamp, line in self._lines[since:]:
                     if needle in line:
                         return stamp, line
                 left = end - time.monotonic()

@@ -136,7 +136,7 @@ def ended_confluents(site):
     ended = [(server, text) for server in site.servers for text in server.ended]
     # A stand-in that is asked to shut down starts again within its process.
     return ended + [(server, f"its confluent was shut down at {when - site.began:.1f} s")
-                    for server in site.servers for process in server.log for when, line in list(process.lines)
+                    for server in site.servers for process in server.log for when, line in process.lines
                     if when > server.ready_at and line.startswith("shutdown /")]
 
 

@@ -347,14 +347,14 @@ class Site:
         lines = list(self.notes)
         for agent in self.agents:
             for process in agent.log:
-                lines += [(t, f"[{agent.title}] {text}") for t, text in list(process.lines)]
+                lines += [(t, f"[{agent.title}] {text}") for t, text in process.lines]
         for server in self.servers:
             for process in server.log:
-                lines += [(t, f"[{server} {process.title}] {text}") for t, text in list(process.lines)]
+                lines += [(t, f"[{server} {process.title}] {text}") for t, text in process.lines]
         for member in self.cluster.members:
             for process in member.log:
                 lines += [(t, f"[etcd {member.name}] {text[:300]}")
-                          for t, text in list(process.lines)[-40:]]
+                          for t, text in process.lines[-40:]]
         lines.sort(key=lambda entry: entry[0])
         traces = self.confluents.traces() if self.confluents else ""
         return "\n".join(f"{t - self.began:9.3f} {text}" for t, text in lines) + traces

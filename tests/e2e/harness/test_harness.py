@@ -10,6 +10,7 @@ from harness.echo import echo
 from harness.etcd import EtcdCluster
 from harness.fleet import Recorder
 from harness.load import Writer
+from harness.process import Process
 from harness.proxy import Network
 from harness.wait import Timeout, wait_until
 
@@ -168,6 +169,24 @@ def test_an_agent_that_has_died_ends_the_wait(world):
     with pytest.raises(Died):
         wait_until(agent.is_active, 5, "a dead agent to be active")
     agent.process.expected_exit = True
+
+
+def test_a_log_is_current_although_its_reader_thread_is_late(monkeypatch):
+    monkeypatch.setattr(Process, "_read", lambda self: None)
+    process = Process("writer", ["sh", "-c", "printf 'one\\ntw'; kill -STOP $$; echo o; kill -STOP $$"])
+    try:
+        for expected in ("one", "one\ntwo"):
+            wait_until(lambda: process.state() == "T", 30, "the writer to stop itself")
+            assert process.text == expected
+            process.cont()
+    finally:
+        process.kill()
+
+
+def test_a_log_keeps_a_long_last_line_without_a_newline():
+    process = Process("writer", ["printf", "one\\n%200000s", "two"])
+    assert process.wait(30) == 0
+    assert process.text == "one\n" + "two".rjust(200000)
 
 
 def test_the_time_after_the_last_write_is_a_gap():

@@ -33,7 +33,7 @@ class Times:
 
     def _lines(self, pattern):
         for member in self.others:
-            for stamp, line in list(member.process.lines)[self.since[member]:]:
+            for stamp, line in member.process.lines[self.since[member]:]:
                 match = re.search(pattern, line)
                 if match:
                     yield stamp - self.began, match

@@ -20,7 +20,7 @@ LONGEST = 200
 
 def stalls(agent, seen=0):
     """Milliseconds of work, and of what, of each callback that took long."""
-    lines = [text for _, text in list(agent.process.lines)[seen:]]
+    lines = [text for _, text in agent.process.lines[seen:]]
     return sorted((float(m[1]), m[2]) for m in map(BUSY.search, lines) if m)
 
 

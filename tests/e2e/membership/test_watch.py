@@ -202,7 +202,7 @@ def test_a_watch_outlives_a_restart_of_the_agent(world):
         mgt1.kill()
         mgt1.start()
         watch.ready()
-        assert any("lost the connection" in note for note in watch.notes), watch.notes
+        wait_until(lambda: any("lost the connection" in note for note in watch.notes), 15, "the note on stderr")
 
 
 def test_who_was_interrupted_amid_a_revision_gets_all_of_it_from_another_run(world):
