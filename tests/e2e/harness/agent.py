@@ -291,8 +291,14 @@ class Agent:
     def leader(self):
         return self.raw_show().get("leader") or None
 
+    def holds_lease(self):
+        """After an outage, a member has quorum and its old active key before it learns whether its lease survived."""
+        return self.machines().get("lease", {}).get("state") == "held"
+
     def is_active(self):
         """Holds a lease and its active key, as it says itself, and sees itself in the view."""
+        if not self.holds_lease():
+            return False
         facts = self.raw_show()
         return (facts.get("quorum") and facts.get("state") == "active" and
                 facts["name"] in [facts["leader"], *facts["active"]])

@@ -142,6 +142,7 @@ class Site:
             names = sorted(m.raw_show()["name"] for m in members)
             leaders = set()
             for member in members:
+                assert member.holds_lease(), f"{member.title} holds no lease"
                 facts = member.raw_show()
                 active = sorted([facts["leader"], *facts["active"]])
                 if not facts["quorum"] or active != names:
