@@ -474,7 +474,11 @@ def test_a_restart_of_the_agent_causes_no_load_and_loses_no_write(following, end
     second.has_consoles("n2")
     before, confluent = loads(following), second.process("confluent")
     getattr(second.agent, end)()
-    with meanwhile(second.control, "write", SET, None, {"n2": {"info.note": end}}, False):
+
+    def write():
+        assert second.control("write", SET, None, {"n2": {"info.note": end}}, False) is None
+
+    with meanwhile(write):
         try:
             wait_until(lambda: second.state()["open_writes"], DEADLINE, "the write to be open")
             first.agent.run(f"nodeattrib n1 info.note={end}")
