@@ -5,8 +5,8 @@ import pathlib
 
 import pytest
 
+from harness.following import start_bridge
 from harness.installer import STEPS, Installer, arm
-from harness.process import Process
 from harness.released import use_released
 from harness.wait import Timeout, wait_until
 
@@ -63,7 +63,7 @@ def test_a_bridge_of_release_0_3_0_is_recognised(following):
     server = following.servers[1]
     old = use_released(copy.copy(server.agent), release="0.3.0")
     server.process("bridge").term()
-    server.processes["bridge"] = Process("bridge", [*old.enter, old.program, "-c", old.config_file, "--bridge"])
+    server.processes["bridge"] = start_bridge(old)
     server.log.append(server.processes["bridge"])
     wait_until(lambda: server.control("write", SET, None, {"n2": {"info.note": "old"}}, False) is None, 60,
                "confluent to write through that bridge")

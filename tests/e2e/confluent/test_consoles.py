@@ -14,8 +14,7 @@ from harness import released
 from harness.agent import AGENT
 from harness.confluent import CONFLUENT
 from harness.follower_link import Frames, spawn
-from harness.following import DEADLINE
-from harness.process import Process
+from harness.following import DEADLINE, start_bridge
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
@@ -226,7 +225,7 @@ def test_a_console_returns_from_a_manager_of_the_last_release(following, screens
     agent = released.use_released(manager.agent, release=released.LAST)
     agent.term()
     manager.process("bridge").term()
-    manager.processes["bridge"] = Process("bridge", [*agent.enter, agent.program, "-c", agent.config_file, "--bridge"])
+    manager.processes["bridge"] = start_bridge(agent)
     manager.log.append(manager.processes["bridge"])
     try:
         agent.start()

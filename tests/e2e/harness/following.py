@@ -31,6 +31,13 @@ def make_certificate(folder):
                    cwd=folder, check=True, capture_output=True, timeout=30)
 
 
+def start_bridge(agent, program=None):
+    """Returns the process when it is ready, as systemd does. Before that, SIGTERM would kill it."""
+    process = Process("bridge", [*agent.enter, program or agent.program, "-c", agent.config_file, "--bridge"])
+    process.wait_for_line("ready for the agent", DEADLINE)
+    return process
+
+
 class Server:
     """As `collective hardware enable` leaves it. `processes` has those that run beside the agent, by their names."""
 
@@ -77,7 +84,7 @@ class Server:
         if name == "guard":
             process = Guard(program, self.agent.config_file, self.agent.config["hardware"]["guard"], enter).process
         elif name == "bridge":
-            process = Process(name, [*enter, program, "-c", self.agent.config_file, "--bridge"])
+            process = start_bridge(self.agent, program)
         else:
             process = self.start_confluent()
             self.group.add(process)
@@ -145,7 +152,8 @@ class Server:
     def has_consoles(self, *nodes):
         """Waits until these are open, and no others."""
         def exactly():
-            assert self.state()["consoles"] == sorted(nodes)
+            consoles = self.state()["consoles"]
+            assert consoles == sorted(nodes), consoles
             return True
         wait_until(exactly, DEADLINE, f"{self} to have the consoles {nodes}")
 

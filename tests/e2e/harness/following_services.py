@@ -7,6 +7,7 @@ import pathlib
 import subprocess
 import sys
 
+from .following import start_bridge
 from .guard import LIST, Group, Guard
 from .process import Process
 from .services import BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
@@ -73,8 +74,7 @@ class FollowingServices(Services):
         if unit == GUARD:
             self.processes[unit] = Guard(server.program, server.config_file, None, server.enter).process
         elif unit == BRIDGE:
-            argv = [*server.enter, server.program, "-c", server.config_file, "--bridge"]
-            self.processes[unit] = Process("bridge", argv)
+            self.processes[unit] = start_bridge(server)
         elif unit == CONFLUENT and self._follows():
             self._start_follower()
         else:

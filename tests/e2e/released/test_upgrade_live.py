@@ -8,10 +8,10 @@ from harness import detached, released
 from harness.agent import COMMAND
 from harness.confluents import followers
 from harness.findings import wait_finding, wait_no_finding
+from harness.following import start_bridge
 from harness.guard import Guard
 from harness.installer import STEPS, Installer, arm
 from harness.load import Load
-from harness.process import Process
 from harness.standin import StandIn
 from harness.wait import wait_until
 
@@ -182,7 +182,7 @@ def run_release(server, release):
     agent = released.use_released(server.agent, True, release)
     server.processes["guard"] = Guard(agent.program, agent.config_file, agent.config["hardware"]["guard"],
                                       agent.enter).process
-    server.processes["bridge"] = Process("bridge", [*agent.enter, agent.program, "-c", agent.config_file, "--bridge"])
+    server.processes["bridge"] = start_bridge(agent)
     server.log += server.processes.values()
 
 
