@@ -32,7 +32,7 @@ static void address_of_setup(const char *setup, char ret[ETCD_RECORD_URL_MAX])
 
 void host_address_init(struct host_address *a, const char *setup)
 {
-	*a = (struct host_address){.here = false};
+	*a = (struct host_address){.inherited = true};
 	address_of_setup(setup, a->text);
 }
 
@@ -104,6 +104,7 @@ void host_address_open(struct host_address *a, const struct conf *conf, const ch
 
 	address_list_init(&own, configured ? configured : lasting, NULL, 0);
 	snprintf(a->text, sizeof(a->text), "%s", address_best(&own, a->named));
+	a->inherited = false;
 	address_list_done(&own);
 }
 
@@ -169,6 +170,12 @@ static char *address_known(
 	return xstrdup_null(listed);
 }
 
+/* etcd's files do not say how their address was chosen. It may be that of a name that is not resolved yet. */
+static bool address_may_be_guessed(const struct host_address *a)
+{
+	return a->guessed || (a->inherited && !a->resolving);
+}
+
 static const char *address_choose(struct host_address *a, const struct host_address_facts *f,
 	const char *known, const char *best)
 {
@@ -193,7 +200,7 @@ static const char *address_choose(struct host_address *a, const struct host_addr
 		a->missing_since = f->now;
 	/* the list still has the former one until the leader has heard of this, also after a restart */
 	if (address_is_own(f, a->text) && !local_etcd_is_loopback(a->text))
-		return a->guessed && !f->own.guessed ? best : a->text;
+		return address_may_be_guessed(a) && !f->own.guessed ? best : a->text;
 	/* without any network the list has a loopback address only */
 	if (f->now - a->missing_since < HOST_ADDRESS_PATIENCE ||
 		local_etcd_is_loopback(f->own.at[0]))
@@ -231,8 +238,10 @@ void host_address_decide(struct host_address *a, const struct host_address_facts
 	CLEANUP(freep) char *peer = NULL;
 	bool stays;
 
-	if (!text_eq(text, a->text))
+	if (!text_eq(text, a->text)) {
 		a->guessed = f->own.guessed && text_eq(text, f->own.at[0]);
+		a->inherited = false;
+	}
 	snprintf(a->text, sizeof(a->text), "%s", text);
 	a->here = text_eq(text, host_address_configured(f->conf)) || address_is_own(f, text);
 	stays = a->here || local_etcd_is_loopback(f->own.at[0]);

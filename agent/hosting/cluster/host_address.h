@@ -53,6 +53,7 @@ struct host_address {
 		[ETCD_RECORD_URL_MAX]; /* where clients find it; "": the endpoints stay as they are */
 	bool here;		       /* this server has `text` */
 	bool guessed; /* it took the place of one that is missing, and the way to the others was not there */
+	bool inherited; /* `text` is still that of host_address_init() */
 	bool moved;	/* etcd's list has another address than `next` */
 	bool held;	/* etcd must not run: this server may be a copy of one that still does */
 	bool published; /* the leader corrects the list by `text`, which so must not follow the list */

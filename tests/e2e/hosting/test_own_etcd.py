@@ -426,7 +426,8 @@ def test_f69_servers_that_come_back_with_other_addresses_are_found(new_site):
 
 @pytest.mark.takes(75)
 @pytest.mark.usefixtures("short_leases")
-def test_a_network_of_containers_leads_to_no_other_server(new_site):
+@pytest.mark.parametrize("restart", [False, True], ids=["agent runs", "agent restarts"])
+def test_a_network_of_containers_leads_to_no_other_server(new_site, restart):
     """The switch is slower than a server after a power cut, so the network of its containers is all that it has."""
     site = new_site(network=Namespaces(), confluent=None)
     mgt1, _, mgt3 = site.grown(3)
@@ -435,6 +436,8 @@ def test_a_network_of_containers_leads_to_no_other_server(new_site):
     mgt3.host.drop_address()
     mgt3.power_on()
     wait_until(lambda: "172.17.0.1" in mgt3.etcd.config.get("listen-peer-urls", ""), 60, "etcd to try what there is")
+    if restart:
+        mgt3.restart()
     site.wire.readdress(mgt3.host)
     wait_until(lambda: mgt3.host.ip in str(site.etcd.list(site.key("active/"))), 60, "the others to be told where it is")
     wait_until(lambda: mgt3.host.ip in str(site.etcd.call("/v3/cluster/member/list", {})["members"]), 60, "etcd, too")

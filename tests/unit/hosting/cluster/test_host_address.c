@@ -190,6 +190,40 @@ START_TEST(an_address_that_leads_to_nobody_is_left_again)
 }
 END_TEST
 
+/* The member restarts when it finds its own new address, which may be before etcd has moved. */
+START_TEST(a_restart_does_not_confirm_an_address_that_leads_to_nobody)
+{
+	list("mgt1", "https://10.0.0.1:13003");
+	list("mgt2", "https://10.0.0.2:13003");
+	host_address_init(&address, "172.17.0.1 13002 13003 1f2e3d4c");
+	interfaces[0] = "172.17.0.1";
+	no_way = true;
+	ck_assert_str_eq(update(), "172.17.0.1");
+	interfaces[0] = "10.0.0.7";
+	interfaces[1] = "172.17.0.1";
+	no_way = false;
+	ck_assert_str_eq(update(), "10.0.0.7");
+
+	host_address_init(&address, "172.17.0.1 13002 13003 1f2e3d4c");
+	current = true;
+	ck_assert_str_eq(update(), "10.0.0.7");
+}
+END_TEST
+
+START_TEST(a_restart_keeps_an_address_that_is_listed_or_may_be_named)
+{
+	interfaces[1] = "10.0.1.1";
+	list("mgt1", "https://10.0.1.1:13003");
+	host_address_init(&address, "10.0.1.1 13002 13003 1f2e3d4c");
+	ck_assert_str_eq(update(), "10.0.1.1");
+
+	members.n = 0;
+	list("mgt1", "https://10.0.2.1:13003");
+	address.resolving = true;
+	ck_assert_str_eq(update(), "10.0.1.1");
+}
+END_TEST
+
 START_TEST(before_etcd_answers_the_last_address_counts)
 {
 	host_address_init(&address, "10.0.0.1 13002 13003 1f2e3d4c");
@@ -344,6 +378,8 @@ static Suite *suite(void)
 	tcase_add_test(t, the_order_of_interfaces_makes_no_difference);
 	tcase_add_test(t, an_address_that_is_missing_may_return);
 	tcase_add_test(t, an_address_that_leads_to_nobody_is_left_again);
+	tcase_add_test(t, a_restart_does_not_confirm_an_address_that_leads_to_nobody);
+	tcase_add_test(t, a_restart_keeps_an_address_that_is_listed_or_may_be_named);
 	tcase_add_test(t, before_etcd_answers_the_last_address_counts);
 	tcase_add_test(t, without_a_network_the_address_stays);
 	tcase_add_test(t, a_new_server_waits_for_its_network);
