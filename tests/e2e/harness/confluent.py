@@ -210,8 +210,10 @@ class Confluent:
     def start(self):
         """Its Process. It does not answer yet."""
         self.kill()
-        self.process = Process("confluent", [*self.system.enter, *ENVIRONMENT, "setsid", "unshare", "--mount", "sh",
-                                             "-euc", START, "sh", self.home, *PROGRAM])
+        # It stays in the tests' session. Linux divides processor time between sessions first (autogroup), so with a
+        # session of its own each confluent would get as much as all agents and etcds together.
+        self.process = Process("confluent", [*self.system.enter, *ENVIRONMENT, "unshare", "--mount", "sh", "-euc",
+                                             START, "sh", self.home, *PROGRAM], own_group=True)
         return self.process
 
     def kill(self):
@@ -221,7 +223,7 @@ class Confluent:
         own = os.readlink(f"/proc/{self.system.holder.pid}/ns/uts")
         for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
             with contextlib.suppress(OSError):
-                if os.getsid(pid) == self.process.pid and os.readlink(f"/proc/{pid}/ns/uts") == own:
+                if os.getpgid(pid) == self.process.pid and os.readlink(f"/proc/{pid}/ns/uts") == own:
                     os.kill(pid, signal.SIGKILL)
         self.process.kill()
         self.process = None

@@ -17,7 +17,7 @@ PIPE_CAPACITY = 16 * os.sysconf("SC_PAGE_SIZE")
 class Process:
     """Starts argv. Output and errors are collected in `lines` as (time.monotonic(), text)."""
 
-    def __init__(self, title, argv, env=None, cwd=None, stdin=None):
+    def __init__(self, title, argv, env=None, cwd=None, stdin=None, own_group=False):
         self.title = title
         self.argv = argv
         self.stopped = False
@@ -28,7 +28,7 @@ class Process:
         self.started = time.monotonic()
         self.popen = subprocess.Popen(
             [*DIE_WITH_PARENT, *argv], env=env, cwd=cwd, stdin=stdin or subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT)
+            stderr=subprocess.STDOUT, preexec_fn=os.setpgrp if own_group else None)
         os.set_blocking(self.popen.stdout.fileno(), False)
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
