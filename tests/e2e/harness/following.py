@@ -18,7 +18,7 @@ from .follower_link import Frames, tls_context
 from .guard import LIST, Group, Guard
 from .ports import free_port
 from .process import Process
-from .wait import wait_until
+from .wait import holds_for, wait_until
 from .wire import Session
 
 DEADLINE = 40  # seconds; it includes a start of confluent and its pause between attempts to connect
@@ -156,6 +156,15 @@ class Server:
             assert consoles == sorted(nodes), consoles
             return True
         wait_until(exactly, DEADLINE, f"{self} to have the consoles {nodes}")
+
+    def wait_idle(self):
+        """The real confluent stores a change first. It then starts or ends a console handler for each node, which
+        delays its answers by seconds. A process that only waits for a processor does not count as sleeping."""
+        def is_idle():
+            holds_for(lambda: self.process("confluent").state() == "S", 0.3, "confluent sleeps", every=0.01)
+            return True
+        # 4.0 computes several seconds for 600 nodes, and on a busy machine gets a fraction of a processor.
+        wait_until(is_idle, 3 * DEADLINE, f"confluent on {self} to be idle")
 
     def ask(self, operation, path, parameters=None):
         """A request at confluent's own socket, as its web API makes them."""

@@ -225,11 +225,13 @@ def test_pending_nodes_that_cannot_boot_are_named(dep):
     # the real confluent answers no web request while it takes so many nodes
     for server in dep.servers:
         server.has("p601", "deployment.pendingprofile", "tiny")
+        server.wait_idle()
     report = check(agent)
     agent.run("noderemove p,p601,twin")
     for server in dep.servers:
         wait_until(lambda s=server: not any(re.fullmatch(r"p\d+", node) for node in s.state()["nodes"]), DEADLINE,
                    f"{server} to have none of the nodes")
+        server.wait_idle()
     expect_finding("pending_profile", report, text="has a profile without boot files: p1 (local on mgt2, mgt3)")
     expect_finding("pending_unknown", report, text=": p601")
     expect_finding("pending_twin", report, text="twin (02:00:00:00:00:0a of p3)")
