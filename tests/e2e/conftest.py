@@ -53,7 +53,7 @@ def pytest_runtest_makereport(item, call):
     report = outcome.get_result()
     if report.when == "call":
         item.failed = report.failed
-    if report.failed and call.when == "call":
+    if report.failed and call.when in ("setup", "call"):
         for site in item.funcargs.get("sites", []) + item.funcargs.get("shared_sites", []):
             report.sections.append(("what happened", site.dump()[-16000:]))
 
