@@ -228,6 +228,8 @@ class Site:
             server.revive()
         self.settled([server.agent for server in self.servers])
         self.serving()
+        # An outage ends only when confluent has worked for a while. Until then the leader moves nodes away again.
+        wait_until(lambda: not self.etcd.list(self.key("outages/")), DEADLINE, "all members to be back in service")
 
     # what etcd has
 
