@@ -127,6 +127,11 @@ all_active() {
 	done
 }
 
+# balanced MEMBER: has it scanned the nodes since they got candidates and were moved? That can take some seconds.
+balanced() {
+	shows "$1" 'it can lose 1 server' collective status && ! shows "$1" 'a rebalance is due' collective status
+}
+
 cat <<END
 
 Three simulated servers run on this host, without confluent, in $home
@@ -155,6 +160,7 @@ typed mgt3 collective nodes
 note "Within seconds, the database is replicated to all three servers."
 until_ok "three servers to keep the database" shows mgt3 '^Collective is OK' collective status
 until_ok "the loss of mgt1 to be safe" on mgt3 collective status --can-stop mgt1
+until_ok "the status to reflect the rebalancing" balanced mgt3
 typed mgt3 collective show
 typed mgt3 collective status
 
