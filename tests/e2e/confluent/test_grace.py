@@ -1,5 +1,7 @@
 """What a member without a lease does with the consoles of its confluent, on a site as it is shipped."""
 
+import re
+
 import pytest
 
 from harness import released, shipped
@@ -10,7 +12,9 @@ from harness.wait import holds_for, wait_until
 
 pytestmark = [pytest.mark.confluent, pytest.mark.essential, pytest.mark.needs("root")]
 
-GRACE = 10
+# Unless moves are paused, a member holds only after it has reached all others. With sanitizers on a busy machine that
+# can take several attempts, each of which times out after 4 s. No other test begins meanwhile.
+GRACE = 20
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -31,8 +35,14 @@ def make_site(shared):
     assert not shipped.ended_confluents(shared)
 
 
+def permit(server):
+    """The state according to the log. On a busy machine, polling the agent would use up the processor time
+    that it needs to connect to the other members within the grace period."""
+    return ["starting", *re.findall(r"permit: [a-z ]+ -> ([a-z ]+) \(", server.agent.process.text)][-1]
+
+
 def reaches(server, state):
-    wait_until(lambda: server.agent.machines()["permit"]["state"] == state, DEADLINE, f"{server} to be {state}")
+    wait_until(lambda: permit(server) == state, DEADLINE, f"{server} to be {state}")
 
 
 def has_console(server):
@@ -44,7 +54,8 @@ def guard_deadline(server):
         return int(f.read().split()[1]) / 1e6
 
 
-@pytest.mark.takes(30)
+@pytest.mark.takes(40)
+@pytest.mark.alone
 def test_consoles_stay_while_nobody_has_quorum_also_over_a_restart_of_the_agent(site):
     server = site.servers[1]
     with shipped.stalled("etcd", *site.servers):
@@ -57,7 +68,7 @@ def test_consoles_stay_while_nobody_has_quorum_also_over_a_restart_of_the_agent(
         assert not server.control("offer", "probe")
 
 
-@pytest.mark.takes(30)
+@pytest.mark.takes(40)
 def test_a_member_that_is_cut_off_keeps_its_consoles_during_a_pause_and_resume_names_it(site):
     first, server, _ = site.servers
     assert server.agent.collective("pause").rc == 0
@@ -69,7 +80,7 @@ def test_a_member_that_is_cut_off_keeps_its_consoles_during_a_pause_and_resume_n
         assert answer.out == "Automatic moves are resumed\n" and "mgt2 is offline" in answer.err, answer
 
 
-@pytest.mark.takes(25)
+@pytest.mark.takes(35)
 def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
     server = site.servers[1]
     began = boottime()
@@ -82,7 +93,7 @@ def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
         assert server.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
 
 
-@pytest.mark.takes(25)
+@pytest.mark.takes(35)
 def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_hangs(site):
     server = site.servers[1]
     with shipped.stalled("agent", server):
@@ -92,6 +103,7 @@ def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_ha
 
 
 @pytest.mark.takes(25)
+@pytest.mark.alone
 def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site):
     server = site.servers[1]
     with shipped.terminated("bridge", server):
