@@ -13,6 +13,8 @@
 #include "wire/envelope.h"
 
 #define FRAMES_MAX 65536
+/* A session stays silent if its node has moved on to a member that is out of reach. */
+#define ATTACH_TIMEOUT (2 * USEC_PER_SEC)
 
 struct dialog {
 	struct loop *loop;
@@ -25,6 +27,7 @@ struct dialog {
 	dialog_fn *done;
 	json *request; /* NULL: it was sent */
 	bool last;     /* the server closes after its answer */
+	bool started;  /* it has started a console session */
 	json *frames;
 	size_t n_frames;
 	int rc, code;
@@ -101,6 +104,13 @@ static void dialog_on_greeting(struct dialog *d, const json *frame)
 	}
 }
 
+/* Confluent 4 sends "started" and "bufferage" before it attaches the session to its console. A session that is stopped in
+ * between is attached for good, and all further output of that console causes tracebacks. */
+static bool dialog_is_attached(const struct dialog *d, const json *frame)
+{
+	return d->started && !json_get(frame, "bufferage");
+}
+
 static void dialog_on_frame(struct dialog *d, const json *frame)
 {
 	const char *error = message_text(frame, "error");
@@ -112,10 +122,14 @@ static void dialog_on_frame(struct dialog *d, const json *frame)
 		d->code = d->code ? d->code : 500;
 		err_set(&d->error, 0, "%s", error);
 	}
-	if (json_get(frame, "_requestdone") || json_get(frame, "started"))
+	if (json_get(frame, "_requestdone") || dialog_is_attached(d, frame)) {
 		dialog_end(d, 0);
-	else if (d->n_frames++ < FRAMES_MAX)
+	} else if (json_get(frame, "started")) {
+		d->started = true;
+		loop_timer_after(d->timer, ATTACH_TIMEOUT);
+	} else if (d->n_frames++ < FRAMES_MAX) {
 		json_add(d->frames, json_clone(frame));
+	}
 }
 
 static void dialog_on_readable(struct buf *received, void *arg)
@@ -160,6 +174,7 @@ void dialog_ask(struct dialog *d, json *request, usec_t timeout, dialog_fn *done
 	d->done = done;
 	d->request = request;
 	d->last = json_get(request, "collective");
+	d->started = false;
 	d->frames = json_new_array();
 	d->n_frames = 0;
 	d->rc = -ETIMEDOUT;

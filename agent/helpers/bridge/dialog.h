@@ -27,7 +27,7 @@ typedef void dialog_fn(const struct dialog_answer *answer, void *arg);
 struct dialog *dialog_new(struct loop *loop, const char *path, void *arg);
 /* NULL is fine. */
 void dialog_free(struct dialog *dialog);
-/* Takes the request. */
+/* Takes the request. One that starts a console session without replay is answered when the session is attached. */
 void dialog_ask(struct dialog *dialog, json *request, usec_t timeout, dialog_fn *done);
 
 /* Takes the parameters, which may be NULL. */
