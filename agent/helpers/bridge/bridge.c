@@ -283,7 +283,7 @@ static int bridge_on_message(struct bridge *b, const json *message)
 	if (text_eq(op, "borrow"))
 		bridge_borrow(b, json_get(message, "nodes"), message_number(message, "serial"));
 	if (text_eq(op, "reopen") && name)
-		mirror_reopen(b->mirror, name, message_number(message, "since"));
+		mirror_reopen(b->mirror, name, message_number(message, "since"), loop_now(b->loop));
 	return 0;
 }
 

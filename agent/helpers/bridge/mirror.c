@@ -1,6 +1,7 @@
 #include "config.h"
 #include "bridge/mirror.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -72,6 +73,8 @@ struct mirror {
 	struct table tables[MIRROR_AREAS];
 	unsigned listings[MIRROR_AREAS];
 	struct list queues[QUEUES], handovers, consoles;
+	struct entry *deferred; /* the own node whose console reopens last; NULL: none */
+	usec_t deferred_until;
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles, allow_serving;
@@ -272,6 +275,7 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 	if (e->wanted || e->given || e->referred || e->requested || e->area == MIRROR_MEMBERS)
 		return;
 	m->refused -= e->failures >= FAILURES_MAX;
+	assert(m->deferred != e);
 	list_del(&e->step);
 	table_remove(&m->tables[e->area], &e->link);
 	entry_free(e);
@@ -324,6 +328,8 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 	if (own != e->own) {
 		e->former = own && manager ? mirror_find(m, MIRROR_MEMBERS, manager) : NULL;
 		e->gained_at = now;
+		if (m->deferred == e)
+			m->deferred = NULL;
 		list_del(&e->step);
 		e->gained = own && e->given && mirror_has_console(node);
 		e->console_at = e->gained ? now + MIRROR_HANDOVER : 0;
@@ -453,7 +459,20 @@ void mirror_borrow(struct mirror *m, const json *nodes)
 	}
 }
 
-void mirror_reopen(struct mirror *m, const char *former, usec_t since)
+static void entry_reopen(struct mirror *m, struct entry *e)
+{
+	e->reopens = true;
+	mirror_touch_overlay(m, e);
+}
+
+static bool entry_has_ipmi_console(const struct entry *e)
+{
+	CLEANUP(json_wipep) json *given = entry_parse(e->given);
+
+	return text_eq(message_text(given, MIRROR_CONSOLE "/value"), "ipmi");
+}
+
+void mirror_reopen(struct mirror *m, const char *former, usec_t since, usec_t now)
 {
 	struct entry *e;
 
@@ -461,8 +480,11 @@ void mirror_reopen(struct mirror *m, const char *former, usec_t since)
 		if (!e->former || !text_eq(e->former->name, former) || e->gained_at < since)
 			continue;
 		e->former = NULL;
-		e->reopens = true;
-		mirror_touch_overlay(m, e);
+		m->deferred_until = now + MIRROR_LOGIN;
+		if (!m->deferred && entry_has_ipmi_console(e))
+			m->deferred = e;
+		else
+			entry_reopen(m, e);
 	}
 }
 
@@ -518,7 +540,8 @@ usec_t mirror_wakeup(const struct mirror *m)
 {
 	const struct entry *e = list_first(&m->handovers, struct entry, step);
 
-	return e ? e->console_at : USEC_NEVER;
+	return usec_min(
+		e ? e->console_at : USEC_NEVER, m->deferred ? m->deferred_until : USEC_NEVER);
 }
 
 char *mirror_take_console(struct mirror *m)
@@ -947,6 +970,8 @@ json *mirror_next(struct mirror *m, usec_t now)
 		e->console_at = 0;
 		mirror_touch_moved(m, e);
 	}
+	if (m->deferred && m->deferred_until <= now)
+		entry_reopen(m, TAKE(m->deferred));
 	call = call_before_nodes(m);
 	if (!call && m->passed++ == PASSES_MAX)
 		call = call_in_turn(m);

@@ -24,6 +24,8 @@
 
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
+/* A console needs less than this to log in to its BMC. */
+#define MIRROR_LOGIN (2 * USEC_PER_SEC)
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
 #define MIRROR_CALL_MAX 128
 
@@ -63,8 +65,9 @@ void mirror_allow(struct mirror *m, bool consoles, bool serving);
 /* Tells confluent that this member manages these nodes, and that those of other members have no console. The array of names
  * replaces that of the last call; NULL: none. */
 void mirror_borrow(struct mirror *m, const json *nodes);
-/* Makes confluent connect again to the consoles that this member has taken over from another one since that time. */
-void mirror_reopen(struct mirror *m, const char *former, usec_t since);
+/* Makes confluent connect again to the consoles that this member has taken over from another one since that time.
+ * One of them follows MIRROR_LOGIN later: confluent 4 can hang if several consoles log in while it has no IPMI session. */
+void mirror_reopen(struct mirror *m, const char *former, usec_t since, usec_t now);
 
 /* ---- a connection of confluent ---- */
 

@@ -303,14 +303,58 @@ START_TEST(only_consoles_from_a_member_that_dropped_out_are_opened_again)
 	put(MIRROR_NODES, "new", "{" OWN "," IPMI "}");
 	now += MIRROR_HANDOVER;
 	settle();
-	mirror_reopen(m, "mgt3", 0);
+	mirror_reopen(m, "mgt3", 0, now);
+	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
 	ck_assert(!step());
-	mirror_reopen(m, "mgt2", now - MIRROR_HANDOVER);
+	mirror_reopen(m, "mgt2", now - MIRROR_HANDOVER, now);
+	now += MIRROR_LOGIN;
 	call = mirror_next(m, now);
 	nodes = json_next(json_first(json_get(call, "args")));
 	ck_assert_uint_eq(json_count(nodes), 1);
 	ck_assert_str_eq(message_text(nodes, "n1/console.method/value"), "ipmi");
 	mirror_done(m, true);
+	ck_assert(!step());
+}
+END_TEST
+
+static void take_over_and_reopen(int nodes)
+{
+	put_nodes(nodes, "{" OTHER "," IPMI "}");
+	settle();
+	put_nodes(nodes, "{" OWN "," IPMI "}");
+	now += MIRROR_HANDOVER;
+	settle();
+	mirror_reopen(m, "mgt2", 0, now);
+}
+
+static size_t nodes_in_next_call(void)
+{
+	CLEANUP(json_freep) json *call = mirror_next(m, now);
+
+	ck_assert_ptr_nonnull(call);
+	mirror_done(m, true);
+	return json_count(json_next(json_first(json_get(call, "args"))));
+}
+
+START_TEST(one_console_keeps_its_session_while_the_others_reopen)
+{
+	take_over_and_reopen(3);
+	ck_assert_uint_eq(nodes_in_next_call(), 2);
+	ck_assert(!step());
+	ck_assert_int_eq(mirror_wakeup(m), now + MIRROR_LOGIN);
+	now += MIRROR_LOGIN;
+	ck_assert_uint_eq(nodes_in_next_call(), 1);
+	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
+}
+END_TEST
+
+START_TEST(a_node_that_has_moved_on_or_was_deleted_is_not_reopened)
+{
+	take_over_and_reopen(1);
+	put(MIRROR_NODES, "n0", _i ? NULL : "{" OTHER "," IPMI "}");
+	settle();
+	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
+	now += MIRROR_LOGIN;
 	ck_assert(!step());
 }
 END_TEST
@@ -799,6 +843,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_node_that_is_refused_is_found_removed_and_named);
 	tcase_add_test(tcase, a_gained_node_has_power_at_once_and_its_console_after_the_handover);
 	tcase_add_test(tcase, only_consoles_from_a_member_that_dropped_out_are_opened_again);
+	tcase_add_test(tcase, one_console_keeps_its_session_while_the_others_reopen);
+	tcase_add_loop_test(tcase, a_node_that_has_moved_on_or_was_deleted_is_not_reopened, 0, 2);
 	tcase_add_test(tcase, an_armed_node_is_the_first_that_is_no_longer_served);
 	tcase_add_test(tcase, without_consoles_only_own_nodes_lose_theirs);
 	tcase_add_test(tcase, only_a_node_that_an_own_one_refers_to_is_shown_as_own);
