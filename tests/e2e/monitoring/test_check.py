@@ -339,9 +339,13 @@ def inspectors(agent):
     return set(pids) - {str(one.pid) for one in detached.find(agent.home, detached.SUPERVISOR)}
 
 
+@pytest.mark.alone
 @pytest.mark.takes(35)
 def test_a_dead_file_server_holds_up_neither_the_agent_nor_its_end(dep):
     one, two, _ = dep.servers
+    # A member's answer may come 2 s after the timeout. On a busy machine, opening a channel alone can take that long.
+    for agent in dep.agents:
+        wait_ok(agent)
     with contextlib.closing(DeadMount(two, two.files)) as mount, \
             concurrent.futures.ThreadPoolExecutor(8) as pool:
         waiting = [pool.submit(check, agent, "--timeout", "5") for agent in dep.agents * 2]
