@@ -129,8 +129,10 @@ def test_a_collective_forms_over_every_kind_of_etcd(new_site, way, etcd_kind, et
 
 @pytest.mark.takes(17)
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.alone
 def test_tokens_that_expire_are_renewed_without_anybody_noticing(new_site):
-    world = new_site(etcd=External(3, auth=True, flags=["--auth-token-ttl", "2"]), confluent=None)
+    # With short leases a request times out in under a second, and each renewal makes etcd hash the password.
+    world = new_site(etcd=External(3, auth=True, flags=["--auth-token-ttl", "2", "--bcrypt-cost", "4"]), confluent=None)
     members = world.collective(2)
     since = world.etcd.revision()
     holds_for(lambda: all(m.raw_show()["quorum"] for m in members), 8, "everybody has quorum")
