@@ -33,6 +33,7 @@ struct bridge {
 	char *uuid;
 	int64_t borrow_serial; /* of the last `borrow` on this link */
 	struct allow allow;
+	usec_t former_lease_end; /* as the agent reported it on earlier links */
 	struct compliance compliance;
 	bool guard_owed; /* the guard has yet to get compliance.deadline */
 

@@ -143,6 +143,14 @@ static void commit_on_probe(struct commit *c, int code)
 		commit_send(c);
 }
 
+/* An agent that has restarted reports no lease until it reaches etcd, although that of its last run is still valid. */
+static bool commit_may_repeat(const struct commit *c)
+{
+	const usec_t lease_end = usec_max(c->b->allow.until, c->b->former_lease_end);
+
+	return loop_now(c->b->loop) < usec_min(c->deadline, lease_end);
+}
+
 static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 {
 	struct commit *c = arg;
@@ -157,7 +165,7 @@ static void commit_on_answer(const struct dialog_answer *answer, void *arg)
 			"%s was discovered here, but this member is not one of its candidates; run "
 			"collective claim on a candidate",
 			message_text(c->request, "collective/noderange"));
-	if (failed && loop_now(c->b->loop) < usec_min(c->deadline, c->b->allow.until)) {
+	if (failed && commit_may_repeat(c)) {
 		c->unknown |=
 			!c->probing &&
 			(answer->rc < 0 ? answer->rc != -ECONNREFUSED
@@ -287,6 +295,7 @@ void commits_relinked(struct bridge *b)
 {
 	struct commit *c;
 
+	b->former_lease_end = usec_max(b->former_lease_end, b->allow.until);
 	list_foreach (c, &b->commits, link)
 		c->stage = MIN(c->stage, WRITTEN);
 }

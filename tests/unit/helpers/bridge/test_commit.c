@@ -186,6 +186,20 @@ START_TEST(a_write_is_repeated_only_while_the_lease_is_valid)
 }
 END_TEST
 
+START_TEST(a_write_is_repeated_while_a_restarted_agent_has_yet_to_renew_its_lease)
+{
+	const usec_t lease_end = loop_now(api.loop) + 5 * USEC_PER_SEC;
+
+	fake.refusal = "Collective does not have quorum";
+	bridge.allow.until = lease_end;
+	commits_relinked(&bridge);
+	bridge.allow.until = 0;
+	call("del_nodes", "['n1']");
+	ck_assert_pstr_eq(exception(), "Exception");
+	ck_assert_int_ge(loop_now(api.loop), lease_end);
+}
+END_TEST
+
 static void on_time(void *arg)
 {
 	loop_stop(arg);
@@ -222,6 +236,8 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(
 		tcase, only_a_write_that_was_carried_out_succeeds, 0, ARRAY_SIZE(cases));
 	tcase_add_test(tcase, a_write_is_repeated_only_while_the_lease_is_valid);
+	tcase_add_test(
+		tcase, a_write_is_repeated_while_a_restarted_agent_has_yet_to_renew_its_lease);
 	tcase_add_test(tcase, a_write_that_the_barrier_does_not_confirm_is_no_success);
 	tcase_add_test(tcase, the_write_of_a_confluent_that_has_left_is_not_answered);
 	suite_add_tcase(suite, tcase);
