@@ -231,8 +231,9 @@ class Agent:
         if self.run("nodelist"):
             self.run("noderemove everything")
         groups = [group for group in self.run("nodegrouplist").split() if group != "everything"]
-        if groups:
-            self.run("nodegroupremove " + ",".join(groups))
+        # Each group is a transaction, and on a busy machine hundreds of them take longer than one command may.
+        for first in range(0, len(groups), 50):
+            self.run("nodegroupremove " + ",".join(groups[first:first + 50]))
 
     def spawn(self, *args):
         """A command that is not waited for: a Popen, which the caller ends."""

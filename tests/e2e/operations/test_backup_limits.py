@@ -93,9 +93,9 @@ def test_a_node_that_is_larger_than_the_queue_of_a_connection_is_answered_comple
 def test_hundreds_of_groups_and_the_longest_names(member, tmp_path):
     groups = [f"g{i}".ljust(255, "x") for i in range(210)]
     node = "n" * 255
-    member.run("nodegroupdefine " + ",".join(groups))
     member.run("nodedefine", node, "custom." + "a" * 248 + "=1")
     for i in range(0, len(groups), 70):
+        member.run("nodegroupdefine " + ",".join(groups[i:i + 70]))
         write(member, "update", f"/nodes/{node}/attributes/all", {"groups": {"prepend": ",".join(groups[i:i + 70])}})
     assert len(round_trip(member, tmp_path)["nodes"][node]["groups"]) == 211
 
