@@ -17,6 +17,7 @@ COST = 0.01  # seconds for each node, so that one write takes the slow confluent
 PACE = 3  # seconds between bulk writes while a confluent lacks the last one
 
 
+@pytest.mark.alone
 @pytest.mark.takes(19)
 def test_installers_and_own_writes_pass_the_loop_which_slows_down_and_is_a_finding(new_site, each_etcd):
     site = new_site(etcd=each_etcd, confluent=StandIns(), ttl=TTL)
