@@ -29,19 +29,45 @@ void test_folder_remove(char *folder)
 	free(folder);
 }
 
-/* Whether the port could be bound. */
-static bool port_is_free(int port)
+/* Returns the socket, or -1 if the port is in use. */
+static int port_bind(int port, int type)
 {
 	const struct sockaddr_in address = {.sin_family = AF_INET,
 		.sin_port = htons((uint16_t)port),
 		.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool is_free;
+	int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
 
 	ck_assert_int_ge(fd, 0);
-	is_free = bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
+	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+		return fd;
 	close(fd);
-	return is_free;
+	return -1;
+}
+
+static bool port_is_free(int port)
+{
+	int fd = port_bind(port, SOCK_STREAM);
+
+	if (fd >= 0)
+		close(fd);
+	return fd >= 0;
+}
+
+/* A server binds its port some time after the test has chosen it. The UDP port of the same number keeps other test
+ * programs away meanwhile. Only the latest claims are held, so that a long program does not use up the range. */
+static bool port_claim(int port)
+{
+	static int claims[16];
+	static size_t count;
+	int *oldest = &claims[count % ARRAY_SIZE(claims)];
+	int claim = port_bind(port, SOCK_DGRAM);
+
+	if (claim < 0)
+		return false;
+	if (count++ >= ARRAY_SIZE(claims))
+		close(*oldest);
+	*oldest = claim;
+	return true;
 }
 
 int test_free_port(void)
@@ -53,7 +79,7 @@ int test_free_port(void)
 		next = 16 * (int)getpid();
 	do
 		next++;
-	while (!port_is_free(FIRST_PORT + next % PORTS));
+	while (!port_claim(FIRST_PORT + next % PORTS) || !port_is_free(FIRST_PORT + next % PORTS));
 	return FIRST_PORT + next % PORTS;
 }
 
