@@ -170,7 +170,7 @@ def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(ne
     two.process("confluent").expected_exit = True
     two.process(lost).kill()
     one.has_consoles("n1", "n2")
-    assert not two.process("confluent").running
+    assert two.process("confluent").dead
     assert "mgt2 can't drive hardware: " in one.agent.collective("history").out
 
     two.revive()

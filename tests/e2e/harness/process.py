@@ -10,6 +10,7 @@ import time
 
 # With a preexec_fn in its place, Python would copy the whole worker's page tables for each process.
 DIE_WITH_PARENT = [shutil.which("setpriv"), "--pdeathsig", "KILL", "--"]
+PF_EXITING = 4
 # A pipe holds 16 pages, so one read of this size empties it.
 PIPE_CAPACITY = 16 * os.sysconf("SC_PAGE_SIZE")
 
@@ -67,6 +68,16 @@ class Process:
     @property
     def running(self):
         return self.popen.poll() is None
+
+    @property
+    def dead(self):
+        """True once it exits. Its sockets close some milliseconds before `running` becomes false."""
+        try:
+            with open(f"/proc/{self.pid}/stat", "rb") as stat:
+                flags = int(stat.read().rpartition(b")")[2].split()[6])
+        except (FileNotFoundError, ProcessLookupError):
+            return True
+        return bool(flags & PF_EXITING) or not self.running
 
     @property
     def text(self):

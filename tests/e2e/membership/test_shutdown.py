@@ -138,10 +138,11 @@ def test_consoles_are_closed_before_the_lease_ends(new_site, each_etcd, hangs):
     goes.has_consoles("n2")
     if hangs:
         goes.process("confluent").stop()
+    assert not goes.process("confluent").dead
     goes.agent.process.expected_exit = True
     goes.agent.process.signal(signal.SIGUSR1)
     wait_until(lambda: not is_registered(site, goes), SOON, "the lease to be revoked", every=0.005)
-    assert not goes.process("confluent").running or (not hangs and goes.state()["consoles"] == [])
+    assert goes.process("confluent").dead or (not hangs and goes.state()["consoles"] == [])
     stays.has_consoles("n1", "n2")
     assert goes.agent.process.ended(SOON) == 0
 
