@@ -649,6 +649,13 @@ static bool agent_is_restoring(void *arg)
 	return commands_restoring(agent->commands);
 }
 
+static void agent_on_etcd_members_changed(void *arg)
+{
+	struct agent *agent = arg;
+
+	commands_changed(agent->commands);
+}
+
 static void start_local(struct agent *agent)
 {
 	agent->local_env = (struct local_env){
@@ -658,6 +665,7 @@ static void start_local(struct agent *agent)
 		.restart = agent_restart_member,
 		.busy = agent_is_busy,
 		.restoring = agent_is_restoring,
+		.etcd_members_changed = agent_on_etcd_members_changed,
 		.arg = agent,
 	};
 	agent->etcd = builtin_etcd_new(&agent->local_env);

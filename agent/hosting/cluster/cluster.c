@@ -206,10 +206,8 @@ static void cluster_note_reason(struct cluster *c)
 	memcpy(c->reason, reason, sizeof(reason));
 }
 
-static void cluster_on_look(void *arg)
+static void cluster_look(struct cluster *c)
 {
-	struct cluster *c = arg;
-
 	cluster_read_members(c);
 	cluster_list_for_health(c);
 	cluster_follow_hosts(c);
@@ -228,6 +226,17 @@ static void cluster_on_look(void *arg)
 	cluster_note_reason(c);
 	cluster_silent_look(c->silent, &c->members, member_quorum(c->config.member),
 		cluster_host_address(c->host)->moved);
+}
+
+static void cluster_on_look(void *arg)
+{
+	struct cluster *c = arg;
+	const int64_t revision = c->members_rev;
+	const size_t n = c->members.n;
+
+	cluster_look(c);
+	if (c->members_rev != revision || c->members.n != n)
+		c->config.members_changed(c->config.arg);
 }
 
 void cluster_changed(struct cluster *c)

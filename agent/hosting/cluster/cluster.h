@@ -41,6 +41,8 @@ struct cluster_config {
 	struct peers *peers;
 	struct local_etcd *local;
 	bool (*busy)(void *arg); /* a command is about to replace the identity's files */
+	/* Called from the loop when cluster_members() has changed. It may free the cluster. */
+	void (*members_changed)(void *arg);
 	void *arg;
 };
 

@@ -410,6 +410,7 @@ static void builtin_etcd_run(struct builtin_etcd *e)
 		.peers = *env->peers,
 		.local = e->local,
 		.busy = env->busy,
+		.members_changed = env->etcd_members_changed,
 		.arg = env->arg,
 	};
 

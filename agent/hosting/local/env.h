@@ -34,6 +34,8 @@ struct local_env {
 	member_restart_fn *restart;
 	bool (*busy)(void *arg);      /* a command is about to replace the identity */
 	bool (*restoring)(void *arg); /* a backup is being uploaded */
+	/* See struct cluster_config. */
+	void (*etcd_members_changed)(void *arg);
 	void *arg;
 };
 

@@ -40,6 +40,7 @@
 #include "peers/snapshot_list.h"
 
 #define PROGRESS_PERIOD USEC_PER_SEC
+#define VOTERS_LIMIT	(10 * USEC_PER_SEC)
 
 struct snapshot_order {
 	struct command *cmd;
@@ -351,6 +352,14 @@ static void order_send(struct command *cmd)
 
 static void order_make(struct snapshot_order *o);
 
+static size_t list_voters(
+	const struct member_parts *parts, const char *urls[ETCD_RECORD_MEMBERS_MAX])
+{
+	if (!parts->cluster)
+		return 0;
+	return snapshots_voters(cluster_members(parts->cluster), member_name(parts->member), urls);
+}
+
 static void order_on_made(
 	int rc, const char *why, const struct etcd_snapshot_record *made, void *arg)
 {
@@ -379,9 +388,7 @@ static void order_make(struct snapshot_order *o)
 	const struct command_env *env = o->cmd->env;
 	struct member *member = env->parts->member;
 	const char *urls[ETCD_RECORD_MEMBERS_MAX];
-	size_t n = env->parts->cluster ? snapshots_voters(cluster_members(env->parts->cluster),
-						 member_name(member), urls)
-				       : 0;
+	size_t n = list_voters(env->parts, urls);
 	struct download_config config = {
 		.etcd = member_etcd(member),
 		.disk = env->rt->disk,
@@ -432,6 +439,25 @@ static void order_go(struct command *cmd)
 	}
 }
 
+/* After a founding or a rescue, the leader lists the voters a moment after the member has become active. */
+static void order_voters_ready(struct command *cmd, bool late)
+{
+	const struct snapshot_order *o = cmd->work;
+	const struct member_parts *parts = cmd->env->parts;
+	const char *urls[ETCD_RECORD_MEMBERS_MAX];
+	bool needed = parts->cluster && (o->without_quorum || member_quorum(parts->member));
+
+	if (needed && !late && list_voters(parts, urls) == 0)
+		return;
+	command_waited(cmd);
+	order_go(cmd);
+}
+
+static void order_await_voters(struct command *cmd)
+{
+	command_wait(cmd, order_voters_ready, VOTERS_LIMIT);
+}
+
 void command_snapshot(struct command *cmd, const json *message)
 {
 	struct snapshot_order *o = command_work(cmd, sizeof(*o), order_done);
@@ -455,5 +481,5 @@ void command_snapshot(struct command *cmd, const json *message)
 	if (rc < 0)
 		command_fail(cmd, err.text);
 	else
-		command_when_registered(cmd, order_go);
+		command_when_registered(cmd, o->list ? order_go : order_await_voters);
 }

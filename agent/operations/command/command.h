@@ -101,8 +101,8 @@ void command_later(struct command *cmd, command_step_fn *step);
 bool command_congested(struct command *cmd, command_step_fn *step);
 /* Has a plan written to etcd, and calls written with the result; takes plan. One at a time. */
 void command_write(struct command *cmd, struct plan *plan, command_written_fn *written);
-/* Calls ready now, after each change of the member's state, and once after limit (late: true), until ready ends the
- * command or calls command_waited(). */
+/* Calls ready now, after each change of the member's state or of etcd's members, and once after limit (late: true),
+ * until ready ends the command or calls command_waited(). */
 void command_wait(struct command *cmd, void (*ready)(struct command *cmd, bool late), usec_t limit);
 /* Ends a command_wait() whose command continues. */
 void command_waited(struct command *cmd);

@@ -75,6 +75,12 @@ def make_saved(single):
     return path
 
 
+def test_a_snapshot_directly_after_the_first_change_waits_for_the_voters(new_site):
+    member = new_site(confluent=None).agent("mgt1", name="mgt1")
+    member.request("create", "/nodes/", {"name": "n1"})
+    assert row_of(member, make(member))["nodes"] == 1
+
+
 @pytest.mark.smoke
 def test_everything_comes_back(new_site, etcd_kind, tmp_path):
     member = new_site(etcd=BuiltIn(installed=(etcd_kind,)), confluent=None).agent("mgt1", name="mgt1")
