@@ -145,6 +145,13 @@ class Server:
     def value(self, node, attribute):
         return self.state()["nodes"].get(node, {}).get(attribute, {}).get("value")
 
+    def muted_nodes(self):
+        """Those that still have a placeholder with which the bridge keeps confluent from serving them."""
+        state = self.state()
+        return [name for name, node in state["nodes"].items()
+                if node.get("crypted.selfapikey", {}).get("hashvalue") is True or
+                (name not in state["members"] and node.get("collective.managercandidates", {}).get("value") == name)]
+
     def has(self, node, attribute, value):
         """Waits for that."""
         wait_until(lambda: self.value(node, attribute) == value, DEADLINE, f"{self} to have {node} {attribute}={value}")

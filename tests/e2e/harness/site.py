@@ -208,7 +208,7 @@ class Site:
         return self
 
     def serving(self, servers=None):
-        """Waits until their confluents have all that was written so far, and make offers."""
+        """Waits until their confluents have all that was written so far, and serve every node."""
         servers = servers or self.servers
         self.marks += 1
         mark = f"mark{self.marks}"
@@ -218,8 +218,9 @@ class Site:
         for server in servers:
             def serves(server=server):
                 server.revive(["confluent"])
+                # Serving resumes node by node, and the probe's change puts it ahead of the others.
                 return (server.state()["following"] and server.value("probe", "info.note") == mark and
-                        server.control("offer", "probe"))
+                        server.control("offer", "probe") and not server.muted_nodes())
             wait_until(serves, DEADLINE, f"{server} to serve", every=0.05)
 
     def heal(self):
