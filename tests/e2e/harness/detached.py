@@ -8,6 +8,8 @@ import signal
 import subprocess
 import time
 
+from .process import state_of
+
 AGENT, SUPERVISOR, ETCD = KINDS = "agent", "supervisor", "etcd"  # each starts the next one
 
 # Waits for the end of the test's process, which closes its standard input. Then nobody else is left to end them.
@@ -72,11 +74,7 @@ class Detached:
 
     @property
     def stopped(self):
-        try:
-            with open(f"/proc/{self.pid}/stat", encoding="ascii", errors="replace") as f:
-                return f.read().rsplit(")", 1)[1].split()[0] in ("T", "t")
-        except OSError:
-            return False
+        return state_of(self.pid) in ("T", "t")
 
     def cpu_seconds(self):
         return cpu_seconds(self.pid)

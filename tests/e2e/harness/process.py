@@ -1,5 +1,6 @@
 """A child process with its log: every line stamped with the monotonic time it came in at."""
 
+import collections
 import os
 import select
 import shutil
@@ -13,6 +14,24 @@ DIE_WITH_PARENT = [shutil.which("setpriv"), "--pdeathsig", "KILL", "--"]
 PF_EXITING = 4
 # A pipe holds 16 pages, so one read of this size empties it.
 PIPE_CAPACITY = 16 * os.sysconf("SC_PAGE_SIZE")
+
+Stat = collections.namedtuple("Stat", "state flags cpu_seconds")
+
+
+def read_stat(pid):
+    """From /proc/PID/stat; None if the process is gone."""
+    try:
+        with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as f:
+            fields = f.read().rpartition(")")[2].split()
+    except (FileNotFoundError, ProcessLookupError):
+        return None
+    return Stat(fields[0], int(fields[6]), (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK"))
+
+
+def state_of(pid):
+    """The letter that ps shows; empty if the process is gone."""
+    stat = read_stat(pid)
+    return stat.state if stat else ""
 
 
 class Process:
@@ -72,12 +91,8 @@ class Process:
     @property
     def dead(self):
         """True once it exits. Its sockets close some milliseconds before `running` becomes false."""
-        try:
-            with open(f"/proc/{self.pid}/stat", "rb") as stat:
-                flags = int(stat.read().rpartition(b")")[2].split()[6])
-        except (FileNotFoundError, ProcessLookupError):
-            return True
-        return bool(flags & PF_EXITING) or not self.running
+        stat = read_stat(self.pid)
+        return not stat or bool(stat.flags & PF_EXITING) or not self.running
 
     @property
     def text(self):
@@ -117,11 +132,7 @@ class Process:
         self.stopped = False
 
     def state(self):
-        try:
-            with open(f"/proc/{self.pid}/stat", encoding="ascii", errors="replace") as f:
-                return f.read().rsplit(")", 1)[1].split()[0]
-        except OSError:
-            return ""
+        return state_of(self.pid)
 
     def wait(self, deadline):
         code = self.popen.wait(deadline)
@@ -161,6 +172,4 @@ class Process:
         return 0
 
     def cpu_seconds(self):
-        with open(f"/proc/{self.pid}/stat", encoding="ascii", errors="replace") as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return read_stat(self.pid).cpu_seconds

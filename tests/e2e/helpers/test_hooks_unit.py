@@ -11,6 +11,7 @@ import threading
 import pytest
 
 from harness.agent import AGENT
+from harness.process import state_of
 from harness.wait import wait_until
 
 
@@ -79,11 +80,7 @@ def last_run(agent, event):
 
 
 def lives(pid):
-    try:
-        with open(f"/proc/{pid}/stat", encoding="ascii") as f:
-            return f.read().rsplit(")", 1)[1].split()[0] != "Z"
-    except FileNotFoundError:
-        return False
+    return state_of(pid) not in ("Z", "")
 
 
 def read(path):
