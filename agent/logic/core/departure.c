@@ -47,16 +47,28 @@ bool departure_is_pending(const struct departure *d, usec_t waited, usec_t now)
 	return waited < DEPARTURE_LOST_AFTER && d->etcd.votes && !departure_breaks_quorum(&d->etcd);
 }
 
-int departure_check_deletion(const struct departure_etcd *etcd, struct err *err)
+static int check_replicated(const struct departure_etcd *etcd, struct err *err)
 {
-	if (check_known(etcd, err) < 0)
-		return -EBUSY;
 	if (!etcd->votes || etcd->replicas)
 		return 0;
 	return err_set(err, -EBUSY,
 		"only %s hosts the database of this collective: collective show says why no other "
 		"server has a replica; fix that first",
 		etcd->server);
+}
+
+int departure_check_deletion(const struct departure_etcd *etcd, struct err *err)
+{
+	if (check_known(etcd, err) < 0 || check_replicated(etcd, err) < 0)
+		return -EBUSY;
+	if (!etcd->votes || etcd->replicas > 1 || etcd->keeper_active)
+		return 0;
+	/* The leader reduces two voters to one, and may be removing the keeper's at this moment. Only an active server
+	 * gets a new replica afterwards. */
+	return err_set(err, -EBUSY,
+		"only %s and %s host the database of this collective, and %s is offline: start "
+		"collectived there, and try again",
+		etcd->server, etcd->keeper, etcd->keeper);
 }
 
 bool departure_needs_claim(const struct departure *d)
@@ -104,7 +116,7 @@ int departure_check_join(const struct departure *d, usec_t now, struct err *err)
 		return -EBUSY;
 	if (!d->other || !departure_breaks_quorum(&d->etcd))
 		return 0;
-	if (departure_check_deletion(&d->etcd, err) < 0)
+	if (check_replicated(&d->etcd, err) < 0)
 		return -EBUSY;
 	if (d->etcd.voters > 1)
 		return err_set(err, -EBUSY,

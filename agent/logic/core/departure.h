@@ -24,6 +24,7 @@ struct departure_etcd {
 	unsigned
 		replicas; /* members of etcd that have the data, on other servers that are not deleted */
 	const char *keeper; /* the server of one of them, an active one if possible */
+	bool keeper_active;
 };
 
 /* What the server that leaves knows of itself. */

@@ -52,6 +52,7 @@ static struct departure_etcd leaving_etcd(const struct command_env *env, const c
 		if (!own && host && host->present && *m->client && (!m->learner || active)) {
 			etcd.replicas++;
 			etcd.keeper = !etcd.keeper || active ? m->host : etcd.keeper;
+			etcd.keeper_active |= active;
 		}
 		if (m->learner)
 			continue;

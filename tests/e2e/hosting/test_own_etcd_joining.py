@@ -431,10 +431,35 @@ def test_the_last_voters_are_not_deleted_at_the_same_moment(new_site):
     answers = at_once(*(others[i % 2].spawn("delete", m.title) for i, m in enumerate(voters)))
     assert answers[0][0] == 0 and answers[-1][0] == 1 and "the database" in answers[-1][1], answers
     others[0].knows(site.etcd.revision())
-    answers = [others[0].collective("delete", name) for name in others[0].raw_show()["offline"]]
-    assert "hosts the database of this" in answers[-1].err, answers
+    answers = {name: others[0].collective("delete", name) for name in others[0].raw_show()["offline"]}
     wait_until(lambda: len(site.voters()[0]) == 1, 60, "the deleted voters to be removed")
+    (kept,), _ = site.voters()
+    assert [name for name, answer in answers.items() if answer.rc] == [kept], answers
+    assert f"only {kept} hosts the database of this" in answers[kept].err, answers
     wait_until(lambda: others[1].on_nodes("nodedefine", "n1").rc == 0, 30, "the collective to go on")
+
+
+@pytest.mark.takes(35)
+@pytest.mark.usefixtures("short_leases")
+def test_a_deletion_does_not_count_on_one_offline_voter(new_site):
+    """A leader would be removing one of the last two voters. mgt4 is not eligible to lead, so both stay listed."""
+    site = new_site(confluent=None)
+    voters = site.grown(3)
+    with site.set_up():
+        mgt4 = site.agent("mgt4", name="mgt4", which=None)
+        assert mgt4.join(voters[0], voters[0].invite("mgt4", "-n")).rc == 0
+    site.settled([*voters, mgt4])
+    for member in voters:
+        member.term()
+    wait_until(lambda: len(mgt4.raw_show()["offline"]) == 3, 60, "the voters to be offline")
+    assert mgt4.collective("delete", "mgt1").rc == 0
+    mgt4.knows(site.etcd.revision())
+    answer = mgt4.collective("delete", "mgt2")
+    assert answer.rc == 1 and "only mgt2 and mgt3 host the database" in answer.err, answer
+    voters[2].start()
+    wait_until(lambda: "mgt3" not in mgt4.raw_show()["offline"], 60, "mgt3 to be active")
+    answer = mgt4.collective("delete", "mgt2")
+    assert answer.rc == 0, answer
 
 
 @pytest.mark.takes(70)

@@ -15,7 +15,12 @@
 #define VOTER(all, others, copies)                                                                 \
 	{                                                                                          \
 		.server = "mgt1", .known = true, .votes = true, .voters = (all),                   \
-		.active = (others), .replicas = (copies)                                           \
+		.active = (others), .replicas = (copies), .keeper = "mgt2", .keeper_active = true  \
+	}
+#define ALL_OFFLINE(all, copies)                                                                   \
+	{                                                                                          \
+		.server = "mgt1", .known = true, .votes = true, .voters = (all),                   \
+		.replicas = (copies), .keeper = "mgt3"                                             \
 	}
 
 static const struct {
@@ -27,6 +32,7 @@ static const struct {
 	{{MEMBER, .etcd = {.known = true, .voters = 1}}, false, NULL},
 	{{MEMBER, .etcd = VOTER(3, 2, 2)}, false, NULL},
 	{{MEMBER, .etcd = VOTER(3, 1, 2)}, false, "another voter is offline"},
+	{{MEMBER, .etcd = ALL_OFFLINE(2, 1)}, false, "another voter is offline"},
 	{{MEMBER, .etcd = VOTER(4, 2, 3)}, false, "another voter is offline"},
 	{{MEMBER, .etcd = VOTER(1, 0, 1)}, false, "'collective delete mgt1' on mgt2"},
 	{{MEMBER, .etcd = VOTER(1, 0, 0)}, false, "only mgt1 hosts"},
@@ -64,6 +70,10 @@ static const struct {
 	{VOTER(1, 0, 0), true, "only mgt1 hosts"},
 	{VOTER(1, 0, 1), true, NULL},
 	{VOTER(3, 2, 2), false, NULL},
+	{VOTER(2, 1, 1), true, NULL},
+	{ALL_OFFLINE(3, 2), true, NULL},
+	{ALL_OFFLINE(3, 1), true, "only mgt1 and mgt3 host the database"},
+	{ALL_OFFLINE(2, 1), true, "mgt3 is offline: start collectived there"},
 };
 
 static void assert_verdict(int rc, const struct err *err, const char *refusal)
