@@ -171,6 +171,8 @@ def test_another_head_forwards_for_one_that_does_not_reach_a_rack(site):
     try:
         # it ends the connections that the head has, so that no stream is lost with one
         site.heads[2].agent.restart()
+        # On a busy machine, a starting agent can take longer than the channel waits for a forwarder.
+        site.settled(site.agents)
         for _ in range(2 * len(site.heads)):
             assert "state" in sn1.agent.request("retrieve", "/nodes/r2/power/state")[0]
     finally:
