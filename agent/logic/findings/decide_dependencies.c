@@ -122,14 +122,22 @@ void decide_member_port(const struct facts *f, enum finding_id id, struct findin
 		decide_port(f, &ports[PORT_OTHER], id, list);
 }
 
+/* The measurement is too small by up to the duration of the probe, and the text truncates it. From an hour on, the text has
+ * no seconds, so the skew is rounded to minutes. */
+static usec_t round_skew(usec_t skew)
+{
+	usec_t to_minutes = skew + 30 * USEC_PER_SEC;
+
+	return to_minutes >= 3600 * USEC_PER_SEC ? to_minutes : skew + USEC_PER_SEC / 2;
+}
+
 void findings_add_clock(struct findings *list, const char *member, const char *other, usec_t ahead,
 	const char *consequence)
 {
 	char duration[NUM_DURATION_MAX];
-	/* the measurement is a little too small */
 	CLEANUP(freep)
 	char *detail = xasprintf("%s %s that of %s%s",
-		num_format_duration(llabs(ahead) + USEC_PER_SEC / 2, duration),
+		num_format_duration(round_skew(llabs(ahead)), duration),
 		ahead < 0 ? "behind" : "ahead of", other, consequence);
 
 	findings_add(list, FINDING_CLOCK, member, 0, detail)->minor =

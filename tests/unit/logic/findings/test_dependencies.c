@@ -124,6 +124,11 @@ START_TEST(the_next_member_differs)
 	expect_finding("clock", "the clock of mgt1 is 42s ahead of that of mgt2");
 	d->neighbour = (struct neighbour_facts){.member = "mgt2", .ahead = 42 * S};
 	expect_finding("clock", "is 42s behind that of mgt2");
+	/* A probe on a busy server takes seconds, which the measured difference lacks. */
+	d->neighbour = (struct neighbour_facts){.member = "mgt2", .ahead = (3600 - 4) * S};
+	expect_finding("clock", "is 1h 0m behind that of mgt2");
+	d->neighbour = (struct neighbour_facts){.member = "mgt2", .ahead = (4 - 3 * 86400) * S};
+	expect_finding("clock", "is 3d 0h ahead of that of mgt2");
 	d->neighbour = (struct neighbour_facts){"mgt2", 0, "etcd.voters", 3, 5};
 	expect_finding("config_differs", "mgt1 has etcd.voters = 3, but mgt2 has 5");
 }
