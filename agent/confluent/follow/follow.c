@@ -716,7 +716,8 @@ static void follow_gather(struct follow *f, usec_t now)
 		f->muted_before = now - mute_time;
 	facts->registered = self && self->is_active ? self->registered_rev : 0;
 	facts->shared_at = failsafe_shared_at(f->failsafe);
-	facts->safe_at = orders_pause(f->config.orders) ? f->ticked_at : facts->shared_at;
+	facts->paused = orders_pause(f->config.orders);
+	facts->safe_at = facts->paused ? f->ticked_at : facts->shared_at;
 	facts->needed = follow_needed(f);
 	if (guard_trouble(f->config.guard))
 		facts->guard = PERMIT_GUARD_LOST;
@@ -790,6 +791,9 @@ bool follow_bridge_is_outdated(const struct follow *f)
 
 /* ---- each second ---- */
 
+/* Such a gap between two ticks means that this agent has stood still, and perhaps confluent too. */
+#define STANDSTILL (5 * TICK)
+
 /* A bridge that prepares a load may be silent for longer. Ticks are counted, not time: it may have been this agent that stood
  * still. The kernel accepts the new link for a bridge that hangs, which gives its pid. */
 static void follow_watch_bridge(struct follow *f, usec_t now)
@@ -825,6 +829,8 @@ static void follow_reopen_consoles(struct follow *f, usec_t now)
 
 static void follow_tick(struct follow *f, usec_t now)
 {
+	if (now >= f->ticked_at + STANDSTILL)
+		f->facts.awake_since = now;
 	f->ticked_at = now;
 	follow_watch_bridge(f, now);
 	if (f->permit.sm.state == PERMIT_GRACE || f->permit.sm.state == PERMIT_HOLDING)

@@ -205,7 +205,20 @@ static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
 	return permit_due(p, f, awaited_deadline(&p->impatient, (f->ttl - f->ttl / 10) / 2));
 }
 
-/* Returns why confluent has to be killed for the sake of those who wait, or NULL. */
+/* Replaces confluent's own watchdog. Silence proves nothing while the whole server may have stood still, and during a pause
+ * somebody may be examining confluent. */
+static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
+{
+	const usec_t since = usec_max(usec_max(f->bridge.silent, p->leased_at), f->awake_since);
+
+	/* Each restart ends the outage, so a confluent that always hangs again would never give up its nodes. */
+	if (p->killed_at && f->bridge.silent < p->killed_at + PERMIT_RELAPSE)
+		return false;
+	return f->bridge.needs_watchdog && f->bridge.silent && !f->paused &&
+	       state_is_leased(p->sm.state) && permit_due(p, f, since + PERMIT_HANG);
+}
+
+/* Returns why confluent has to be killed, or NULL. */
 static const char *permit_judge_confluent(struct permit *p, const struct permit_facts *f)
 {
 	usec_t since = usec_max(usec_max(f->bridge.silent, p->awaited.since), p->leased_at);
@@ -220,6 +233,8 @@ static const char *permit_judge_confluent(struct permit *p, const struct permit_
 	if (state_is_leased(p->sm.state) && p->awaited.since && f->bridge.silent &&
 		permit_due(p, f, since + PERMIT_HANG))
 		return "it answered nothing for 30 s while members waited for it";
+	if (permit_watchdog_due(p, f))
+		return "it answered nothing for 30 s";
 	if (p->sm.state == PERMIT_RESTING && !p->muted && p->awaited.since &&
 		confluent_is_busy(&f->bridge) && !confluent_has_switched(&f->bridge) &&
 		permit_due(p, f, usec_max(p->sm.since, p->killed_at) + permit_close_time(f->nodes)))

@@ -29,6 +29,8 @@
 #define PERMIT_REST (120 * USEC_PER_SEC)
 /* Silence that proves a hang. Confluent 4 sets its own watchdog to the same time. */
 #define PERMIT_HANG (30 * USEC_PER_SEC)
+/* A hang this soon after a kill shows that restarts don't help. The time includes the longest load. */
+#define PERMIT_RELAPSE (300 * USEC_PER_SEC)
 
 enum permit_state {
 	PERMIT_STARTING,
@@ -57,6 +59,7 @@ struct permit_facts {
 	usec_t now, ttl, grace;
 	enum permit_duty duty;
 	enum permit_guard guard;
+	bool paused;	    /* automatic moves are */
 	usec_t lease_end;   /* 0: there is no valid lease */
 	usec_t safe_at;	    /* at this time nobody could take this member's nodes; 0: unknown */
 	usec_t shared_at;   /* and at this time nobody had quorum; 0: unknown */
@@ -68,6 +71,7 @@ struct permit_facts {
 	size_t nodes;
 	struct bridge_status bridge;
 	usec_t bridge_silence; /* without the time in which this agent stood still */
+	usec_t awake_since;    /* this agent has not stood still since then */
 };
 
 /* The revisions that somebody waits for: the oldest, and all later ones as one. */

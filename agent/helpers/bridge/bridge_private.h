@@ -72,6 +72,8 @@ void follower_end(struct bridge *b, const char *why);
 void follower_work(struct follower *f);
 /* Since when confluent, which has loaded, owes a receipt or an answer and has said nothing; USEC_NEVER: it does not. */
 usec_t follower_silent_since(const struct follower *f);
+/* True: confluent follows, and is of a version that systemd would restart after a hang. */
+bool follower_needs_watchdog(const struct follower *f);
 
 void commit_begin(struct bridge *b, const json *call);
 void commits_work(struct bridge *b);

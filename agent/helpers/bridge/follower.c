@@ -34,6 +34,7 @@ struct follower {
 	bool unacknowledged;
 	struct loop_timer *keepalive;
 	bool loaded;
+	bool from_v4; /* false until confluent has told its version, after the load */
 	bool crossed; /* confluent has asked to follow again during the load */
 	enum { CALL_NONE, CALL_SENT, CALL_PROBED } call;
 	usec_t called_at; /* the end of the last call with a probe */
@@ -79,7 +80,8 @@ static void follower_on_version(const struct dialog_answer *answer, void *arg)
 		loop_timer_after(f->again, ASK_AGAIN);
 		return;
 	}
-	mirror_adapt(f->b->mirror, TAKE(f->attributes), !version || !text_starts(version, "3."));
+	f->from_v4 = !version || !text_starts(version, "3.");
+	mirror_adapt(f->b->mirror, TAKE(f->attributes), f->from_v4);
 	bridge_move(f->b, BRIDGE_FOLLOWING, reason);
 }
 
@@ -214,6 +216,11 @@ void follower_work(struct follower *f)
 usec_t follower_silent_since(const struct follower *f)
 {
 	return f->loaded && (f->unacknowledged || f->call) ? f->heard_at : USEC_NEVER;
+}
+
+bool follower_needs_watchdog(const struct follower *f)
+{
+	return f->from_v4;
 }
 
 static void follower_on_receipt(struct follower *f)

@@ -24,6 +24,7 @@ json *bridge_status_encode(const struct bridge_status *status)
 	json_set_bool(message, "switched", status->switched);
 	json_set_bool(message, "knows_grace", status->knows_grace);
 	json_set_bool(message, "deploying", status->deploying);
+	json_set_bool(message, "needs_watchdog", status->needs_watchdog);
 	json_set_bool(message, "knows_borrow", status->knows_borrow);
 	json_set_i64(message, "borrowed", status->borrowed);
 	json_set_i64(message, "muted", status->muted);
@@ -53,6 +54,7 @@ void bridge_status_decode(struct bridge_status *ret, const json *message)
 		.switched = message_flag(message, "switched"),
 		.knows_grace = message_flag(message, "knows_grace"),
 		.deploying = message_flag(message, "deploying"),
+		.needs_watchdog = message_flag(message, "needs_watchdog"),
 		.knows_borrow = message_flag(message, "knows_borrow"),
 		.borrowed = message_number(message, "borrowed"),
 		.muted = message_number(message, "muted"),

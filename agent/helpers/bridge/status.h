@@ -28,6 +28,7 @@ struct bridge_status {
 	bool knows_grace; /* it keeps consoles beyond the end of the lease */
 	bool deploying;	  /* some node is armed, and may get a new key from another member */
 	int64_t muted;	  /* the serial of an `allow` since which confluent serves no armed node */
+	bool needs_watchdog; /* this version of confluent has one, which our drop-in turns off */
 	bool knows_borrow;
 	int64_t borrowed; /* the serial of the last `borrow` if confluent has its nodes, else 0 */
 	/* What is still in force of the `allow` of a former link, for an agent that has restarted. */

@@ -101,9 +101,13 @@ def test_the_agent_adds_no_lines_to_the_audit_log_and_still_notices_a_hang(follo
     with pytest.raises(Timeout):
         wait_until(silent, 16, "an alarm that has no reason")
     assert lines("second")[before:-1] == []
+    # Otherwise confluent 4 would be killed at about the time of the finding.
+    assert server.agent.collective("pause").rc == 0
     server.processes["confluent"].stop()
     try:
         wait_until(silent, 40, "the agent to notice the hang")
         wait_until(lambda: "mgt1 can't drive hardware" in server.agent.collective("status").out, 30, "the finding")
     finally:
         server.processes["confluent"].cont()
+    assert server.ask("retrieve", "/version")
+    assert server.agent.collective("resume").rc == 0

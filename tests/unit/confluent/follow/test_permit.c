@@ -185,7 +185,7 @@ static bool key_takes(usec_t time)
 	return after(0) || ended;
 }
 
-START_TEST(a_confluent_is_ended_only_if_it_hangs_while_others_wait)
+START_TEST(confluent_3_is_ended_only_if_it_hangs_while_others_wait)
 {
 	facts.bridge.silent = facts.now;
 	ck_assert(!after(60 * S));
@@ -194,6 +194,64 @@ START_TEST(a_confluent_is_ended_only_if_it_hangs_while_others_wait)
 	ck_assert_int_lt(permit.wakeup, facts.now + S);
 	ck_assert(after(permit.wakeup - facts.now));
 	ck_assert(!after(S));
+}
+END_TEST
+
+START_TEST(confluent_4_is_ended_if_it_hangs_although_nobody_waits)
+{
+	facts.bridge.needs_watchdog = true;
+	ck_assert(!after(10 * PERMIT_HANG));
+	facts.bridge.silent = facts.now;
+	ck_assert(!after(PERMIT_HANG - S));
+	ck_assert_int_eq(permit.wakeup, facts.now + S);
+	ck_assert(after(S));
+	ck_assert(!after(S));
+}
+END_TEST
+
+START_TEST(a_hang_soon_after_a_kill_is_left_to_the_outage)
+{
+	const bool soon = _i;
+
+	facts.bridge.needs_watchdog = true;
+	facts.bridge.silent = facts.now;
+	ck_assert(after(PERMIT_HANG));
+	facts.bridge.silent = 0;
+	ck_assert(!after(PERMIT_RELAPSE - soon * S));
+	facts.bridge.silent = facts.now;
+	ck_assert(after(10 * PERMIT_RELAPSE) == !soon);
+}
+END_TEST
+
+START_TEST(the_watchdog_waits_for_the_end_of_a_pause)
+{
+	facts.bridge.needs_watchdog = facts.paused = true;
+	facts.bridge.silent = facts.now;
+	ck_assert(!after(10 * PERMIT_HANG));
+	facts.paused = false;
+	ck_assert(after(0));
+}
+END_TEST
+
+START_TEST(the_watchdog_does_not_count_the_time_without_a_lease)
+{
+	facts.bridge.needs_watchdog = true;
+	facts.bridge.silent = facts.now;
+	until(facts.now + 10 * PERMIT_HANG);
+	ck_assert(!after(0));
+	ck_assert(!after(PERMIT_HANG - S));
+	ck_assert(after(S));
+}
+END_TEST
+
+START_TEST(the_watchdog_does_not_count_a_standstill_within_a_long_lease)
+{
+	facts.bridge.needs_watchdog = true;
+	facts.bridge.silent = facts.now;
+	facts.awake_since = facts.now + 2 * PERMIT_HANG;
+	ck_assert(!after(2 * PERMIT_HANG));
+	ck_assert(!after(PERMIT_HANG - S));
+	ck_assert(after(S));
 }
 END_TEST
 
@@ -300,7 +358,12 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, without_the_guard_it_still_serves);
 	tcase_add_loop_test(
 		tcase, a_new_run_without_a_lease_keeps_what_the_last_one_has_allowed, 0, 2);
-	tcase_add_test(tcase, a_confluent_is_ended_only_if_it_hangs_while_others_wait);
+	tcase_add_test(tcase, confluent_3_is_ended_only_if_it_hangs_while_others_wait);
+	tcase_add_test(tcase, confluent_4_is_ended_if_it_hangs_although_nobody_waits);
+	tcase_add_loop_test(tcase, a_hang_soon_after_a_kill_is_left_to_the_outage, 0, 2);
+	tcase_add_test(tcase, the_watchdog_waits_for_the_end_of_a_pause);
+	tcase_add_test(tcase, the_watchdog_does_not_count_the_time_without_a_lease);
+	tcase_add_test(tcase, the_watchdog_does_not_count_a_standstill_within_a_long_lease);
 	tcase_add_test(tcase, a_second_awaited_revision_keeps_its_deadline);
 	tcase_add_test(tcase, ending_confluent_for_an_older_member_begins_no_rest);
 	tcase_add_test(tcase, a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody);
