@@ -3,6 +3,7 @@
 It goes to the etcd processes directly, never through the fault proxies."""
 
 import base64
+import http.client
 import json
 import ssl
 import urllib.error
@@ -41,7 +42,7 @@ class Key:
 
 
 class EtcdError(OSError):
-    """The gateway's refusal, with its text."""
+    """The gateway's refusal, with its text, or another reason why there is no answer."""
 
 
 class EtcdClient:
@@ -75,6 +76,8 @@ class EtcdClient:
             text = error.read().decode("utf-8", "replace")
             self.token.pop(url, None)
             raise EtcdError(f"{path} at {url}: {error.code} {text}") from error
+        except http.client.HTTPException as error:
+            raise EtcdError(f"{path} at {url}: the answer broke off: {error!r}") from error
 
     def call(self, path, body, timeout=8):
         last = None

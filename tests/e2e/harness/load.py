@@ -97,9 +97,13 @@ class Load:
 
     def goes_on(self, deadline=60, more=3):
         """Waits until further writes of both kinds are acknowledged."""
-        counts = [len(w.kept) for w in (self.nodes, self.direct)]
-        wait_until(lambda: all(len(w.kept) >= n + more for w, n in zip((self.nodes, self.direct), counts)), deadline,
-                   "nodes to be defined again, and etcd to take writes")
+        goals = {"nodes": len(self.nodes.kept) + more, "direct": len(self.direct.kept) + more}
+
+        def reached():
+            for name, writer in ("nodes", self.nodes), ("direct", self.direct):
+                assert len(writer.kept) >= goals[name], (name, writer.last_error if writer.is_alive() else "has ended")
+            return True
+        wait_until(reached, deadline, "nodes to be defined again, and etcd to take writes")
 
     def stop(self):
         for writer in (self.nodes, self.direct):

@@ -14,7 +14,7 @@ import types
 from . import detached
 from .agent import Agent
 from .etcd import etcd_binary
-from .etcdclient import EtcdClient
+from .etcdclient import EtcdClient, EtcdError
 from .required import missing
 from .wait import wait_until
 from .wal import cluster_of
@@ -71,9 +71,11 @@ class ServerEtcd:
 
     @property
     def url(self):
-        """Where the test finds it."""
-        assert self.config, f"the etcd of {self.name} has never run"
-        return self.server.way_to(self.config["listen-client-urls"].split(",")[0])
+        """Where the test finds it. Another thread may replace the disk at any time, which is no fault of the caller."""
+        config = self.config
+        if not config:
+            raise EtcdError(f"the etcd of {self.name} has never run on this disk")
+        return self.server.way_to(config["listen-client-urls"].split(",")[0])
 
     @property
     def peer_url(self):

@@ -1,15 +1,19 @@
 """The harness itself: what the other tests rely on holds."""
 
 import socket
+import threading
 import time
+import types
 
 import pytest
 
 from harness.agent import Died
 from harness.echo import echo
 from harness.etcd import EtcdCluster
+from harness.etcdclient import EtcdClient, EtcdError
 from harness.fleet import Recorder
 from harness.load import Writer
+from harness.own import ServerEtcd
 from harness.process import Process
 from harness.proxy import Network
 from harness.wait import Timeout, wait_until
@@ -196,3 +200,27 @@ def test_the_time_after_the_last_write_is_a_gap():
     writer.assert_gap(11.5)
     with pytest.raises(AssertionError, match="for 11.0 s"):
         writer.assert_gap(10)
+
+
+def test_a_writer_outlives_the_disk_of_its_etcd(tmp_path):
+    server = types.SimpleNamespace(title="mgt1", home=str(tmp_path), etcd_path=tmp_path.joinpath)
+    writer = Writer(lambda _: ServerEtcd(server).url)
+    try:
+        assert "has never run" in str(wait_until(lambda: writer.last_error, 10, "a write to fail"))
+        assert writer.is_alive()
+    finally:
+        writer.close()
+
+
+def test_an_answer_of_etcd_that_breaks_off_is_no_answer():
+    def answer():
+        with listener.accept()[0] as connection:
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{")
+            connection.shutdown(socket.SHUT_WR)
+            while connection.recv(4096):
+                pass
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=answer, daemon=True).start()
+        with pytest.raises(EtcdError, match="broke off"):
+            EtcdClient([]).call_at(f"http://127.0.0.1:{listener.getsockname()[1]}", "/v3/kv/put", {})
