@@ -82,6 +82,7 @@ static void follower_on_version(const struct dialog_answer *answer, void *arg)
 	}
 	f->from_v4 = !version || !text_starts(version, "3.");
 	mirror_adapt(f->b->mirror, TAKE(f->attributes), f->from_v4);
+	mirror_stagger(f->b->mirror, loop_now(f->b->loop));
 	bridge_move(f->b, BRIDGE_FOLLOWING, reason);
 }
 

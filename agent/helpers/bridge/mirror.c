@@ -75,6 +75,7 @@ struct mirror {
 	struct list queues[QUEUES], handovers, consoles;
 	struct entry *deferred; /* the own node whose console reopens last; NULL: none */
 	usec_t deferred_until;
+	bool inherited; /* confluent may have consoles from a former bridge */
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles, allow_serving;
@@ -492,8 +493,42 @@ void mirror_inherit(struct mirror *m, const char *node)
 {
 	struct entry *e = mirror_entry(m, MIRROR_NODES, node);
 
+	m->inherited = true;
 	if (!e->given)
 		e->given = xstrdup("{}");
+}
+
+/* True: all that the next call would do for this node is to connect its console again, and to let it boot. */
+static bool entry_may_be_deferred(const struct mirror *m, const struct entry *e)
+{
+	CLEANUP(json_wipep) json *view = NULL;
+
+	if (!e->own || e->armed || !list_linked(&e->queued) || e->owed.queue != QUEUE_OVERLAY ||
+		e->owed.since != INT64_MAX)
+		return false;
+	view = mirror_view(m, e, false);
+	return text_eq(message_text(view, MIRROR_CONSOLE "/value"), "ipmi");
+}
+
+/* Any change queues the deferred node again, so its console closes as early as the others. */
+void mirror_stagger(struct mirror *m, usec_t now)
+{
+	struct entry *e, *first = NULL;
+
+	if (!m->inherited)
+		return;
+	m->inherited = false;
+	mirror_foreach (e, m, MIRROR_NODES) {
+		if (!entry_may_be_deferred(m, e))
+			continue;
+		if (first) {
+			list_del(&first->queued);
+			m->deferred = first;
+			m->deferred_until = now + MIRROR_LOGIN;
+			return;
+		}
+		first = e;
+	}
 }
 
 void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)

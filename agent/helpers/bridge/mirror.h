@@ -81,6 +81,9 @@ json *mirror_members(const struct mirror *m);
 /* Takes `attributes`, an object with the names that this confluent knows. members_as_nodes: it evaluates candidates only if
  * all of them are nodes. */
 void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes);
+/* Call it after mirror_adapt(). The calls after a load make inherited consoles connect again, so one of several follows later,
+ * as in mirror_reopen(). */
+void mirror_stagger(struct mirror *m, usec_t now);
 
 /* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */
 json *mirror_next(struct mirror *m, usec_t now);

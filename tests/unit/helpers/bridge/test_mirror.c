@@ -348,6 +348,57 @@ START_TEST(one_console_keeps_its_session_while_the_others_reopen)
 }
 END_TEST
 
+static void inherit_consoles(int nodes)
+{
+	put_nodes(nodes, "{" OWN "," IPMI "}");
+	mirror_inherit(m, "n1");
+	load(false);
+	mirror_stagger(m, now);
+	settle();
+}
+
+static size_t open_consoles(void)
+{
+	const json *node;
+	size_t n = 0;
+
+	json_foreach (node, json_get(confluent, "nodes"))
+		n += text_eq(message_text(node, "console.method/value"), "ipmi");
+	return n;
+}
+
+START_TEST(one_of_several_inherited_consoles_keeps_its_session_after_a_load)
+{
+	const int nodes = _i;
+
+	inherit_consoles(nodes);
+	ck_assert_uint_eq(open_consoles(), nodes > 1 ? nodes - 1 : 1);
+	ck_assert_int_eq(mirror_wakeup(m), nodes > 1 ? now + MIRROR_LOGIN : USEC_NEVER);
+	now += MIRROR_LOGIN;
+	settle();
+	ck_assert_uint_eq(open_consoles(), nodes);
+}
+END_TEST
+
+START_TEST(a_deferred_console_closes_with_the_others)
+{
+	inherit_consoles(3);
+	mirror_allow(m, false, true);
+	ck_assert_uint_eq(nodes_in_next_call(), 3);
+}
+END_TEST
+
+START_TEST(a_deferred_console_that_was_closed_stays_closed)
+{
+	inherit_consoles(3);
+	mirror_allow(m, false, true);
+	settle();
+	now += MIRROR_LOGIN;
+	settle();
+	ck_assert_uint_eq(open_consoles(), 0);
+}
+END_TEST
+
 START_TEST(a_node_that_has_moved_on_or_was_deleted_is_not_reopened)
 {
 	take_over_and_reopen(1);
@@ -844,6 +895,10 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_gained_node_has_power_at_once_and_its_console_after_the_handover);
 	tcase_add_test(tcase, only_consoles_from_a_member_that_dropped_out_are_opened_again);
 	tcase_add_test(tcase, one_console_keeps_its_session_while_the_others_reopen);
+	tcase_add_loop_test(
+		tcase, one_of_several_inherited_consoles_keeps_its_session_after_a_load, 1, 4);
+	tcase_add_test(tcase, a_deferred_console_closes_with_the_others);
+	tcase_add_test(tcase, a_deferred_console_that_was_closed_stays_closed);
 	tcase_add_loop_test(tcase, a_node_that_has_moved_on_or_was_deleted_is_not_reopened, 0, 2);
 	tcase_add_test(tcase, an_armed_node_is_the_first_that_is_no_longer_served);
 	tcase_add_test(tcase, without_consoles_only_own_nodes_lose_theirs);
