@@ -466,11 +466,16 @@ static void entry_reopen(struct mirror *m, struct entry *e)
 	mirror_touch_overlay(m, e);
 }
 
+static bool node_has_ipmi_console(const json *node)
+{
+	return text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi");
+}
+
 static bool entry_has_ipmi_console(const struct entry *e)
 {
 	CLEANUP(json_wipep) json *given = entry_parse(e->given);
 
-	return text_eq(message_text(given, MIRROR_CONSOLE "/value"), "ipmi");
+	return node_has_ipmi_console(given);
 }
 
 void mirror_reopen(struct mirror *m, const char *former, usec_t since, usec_t now)
@@ -507,7 +512,7 @@ static bool entry_may_be_deferred(const struct mirror *m, const struct entry *e)
 		e->owed.since != INT64_MAX)
 		return false;
 	view = mirror_view(m, e, false);
-	return text_eq(message_text(view, MIRROR_CONSOLE "/value"), "ipmi");
+	return node_has_ipmi_console(view);
 }
 
 /* Any change queues the deferred node again, so its console closes as early as the others. */
