@@ -205,24 +205,28 @@ static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
 	return permit_due(p, f, awaited_deadline(&p->impatient, (f->ttl - f->ttl / 10) / 2));
 }
 
-/* Replaces confluent's own watchdog. Silence proves nothing while the whole server may have stood still, and during a pause
- * somebody may be examining confluent. */
-static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
+/* True: confluent has been silent for PERMIT_HANG, counted from `from` at the earliest. Silence proves nothing while the whole
+ * server may have stood still. */
+static bool permit_hang_due(struct permit *p, const struct permit_facts *f, usec_t from)
 {
 	const usec_t since = usec_max(usec_max(f->bridge.silent, p->leased_at), f->awake_since);
 
+	return f->bridge.silent && state_is_leased(p->sm.state) &&
+	       permit_due(p, f, usec_max(since, from) + PERMIT_HANG);
+}
+
+/* Replaces confluent's own watchdog. During a pause somebody may be examining confluent. */
+static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
+{
 	/* Each restart ends the outage, so a confluent that always hangs again would never give up its nodes. */
 	if (p->killed_at && f->bridge.silent < p->killed_at + PERMIT_RELAPSE)
 		return false;
-	return f->bridge.needs_watchdog && f->bridge.silent && !f->paused &&
-	       state_is_leased(p->sm.state) && permit_due(p, f, since + PERMIT_HANG);
+	return f->bridge.needs_watchdog && !f->paused && permit_hang_due(p, f, 0);
 }
 
 /* Returns why confluent has to be killed, or NULL. */
 static const char *permit_judge_confluent(struct permit *p, const struct permit_facts *f)
 {
-	usec_t since = usec_max(usec_max(f->bridge.silent, p->awaited.since), p->leased_at);
-
 	if (f->bridge.state == BRIDGE_ABSENT)
 		p->restarted = true;
 	else if (f->bridge.applied)
@@ -230,8 +234,7 @@ static const char *permit_judge_confluent(struct permit *p, const struct permit_
 	if (confluent_is_busy(&f->bridge) && !p->restarted && permit_impatient_due(p, f))
 		return "it lacked a node's key, which a member of release 0.3.0 hands out "
 		       "regardless";
-	if (state_is_leased(p->sm.state) && p->awaited.since && f->bridge.silent &&
-		permit_due(p, f, since + PERMIT_HANG))
+	if (p->awaited.since && permit_hang_due(p, f, p->awaited.since))
 		return "it answered nothing for 30 s while members waited for it";
 	if (permit_watchdog_due(p, f))
 		return "it answered nothing for 30 s";

@@ -244,9 +244,14 @@ START_TEST(the_watchdog_does_not_count_the_time_without_a_lease)
 }
 END_TEST
 
-START_TEST(the_watchdog_does_not_count_a_standstill_within_a_long_lease)
+START_TEST(a_standstill_within_a_long_lease_is_no_hang)
 {
-	facts.bridge.needs_watchdog = true;
+	const bool members_wait = _i;
+
+	if (members_wait)
+		store_key(true);
+	else
+		facts.bridge.needs_watchdog = true;
 	facts.bridge.silent = facts.now;
 	facts.awake_since = facts.now + 2 * PERMIT_HANG;
 	ck_assert(!after(2 * PERMIT_HANG));
@@ -363,7 +368,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(tcase, a_hang_soon_after_a_kill_is_left_to_the_outage, 0, 2);
 	tcase_add_test(tcase, the_watchdog_waits_for_the_end_of_a_pause);
 	tcase_add_test(tcase, the_watchdog_does_not_count_the_time_without_a_lease);
-	tcase_add_test(tcase, the_watchdog_does_not_count_a_standstill_within_a_long_lease);
+	tcase_add_loop_test(tcase, a_standstill_within_a_long_lease_is_no_hang, 0, 2);
 	tcase_add_test(tcase, a_second_awaited_revision_keeps_its_deadline);
 	tcase_add_test(tcase, ending_confluent_for_an_older_member_begins_no_rest);
 	tcase_add_test(tcase, a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody);
