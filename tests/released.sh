@@ -6,7 +6,8 @@ set -eu
 releases='0.1.0 31bbb0f
 0.2.0 d44c2b48
 0.3.0 dbf16303
-0.4.0 cb1c2508'
+0.4.0 cb1c2508
+0.5.0 3eb14fee'
 
 fail() {
 	echo "released.sh: $*" >&2
