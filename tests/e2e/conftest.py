@@ -26,6 +26,7 @@ from harness.etcd import etcd_binary, etcd_version  # noqa: E402
 from harness.fleet import Fleet  # noqa: E402
 from harness.hosting import BuiltIn, External  # noqa: E402
 from harness.netns import Wire  # noqa: E402
+from harness.process import take_unplanned_ends  # noqa: E402
 from harness.required import missing  # noqa: E402
 from harness.site import KEEP, Site  # noqa: E402
 
@@ -48,9 +49,14 @@ def pytest_report_header():
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
-    """Adds what every process said to the report of a failed test."""
+    """Fails a test in which a service has ended unplanned, and adds what every process said to a failure's report."""
     outcome = yield
     report = outcome.get_result()
+    if ends := "\n".join(take_unplanned_ends()):
+        if report.failed:
+            report.sections.append(("unplanned ends", ends))
+        else:
+            report.outcome, report.longrepr = "failed", ends
     if report.when == "call":
         item.failed = report.failed
     if report.failed and call.when in ("setup", "call"):

@@ -9,7 +9,6 @@ import random
 import pytest
 
 from harness import shipped
-from harness.agent import AGENT
 from harness.confluents import followers
 from harness.load import TIMEOUT, Refused, Writer
 from harness.released import use_released
@@ -123,10 +122,6 @@ def disturb(site, seconds, pauses=PAUSES):
     site.seen(f"seed {SEED}: " + ", ".join(f"{len(one.kept)} writes at the {one.title}s" for one in writers))
     shipped.wait(site, lambda: all(has_all(server, changes) for server in site.servers), "all acknowledged writes")
     shipped.wait_for_consoles(site)
-    # Release 0.4.0 kills its confluent when it loses its lease.
-    ended = [f"{server}: {text}" for server, text in shipped.ended_confluents(site)
-             if server.helper_program == AGENT]
-    assert not ended, f"healthy confluents were ended: {ended}"
 
 
 @pytest.mark.essential
@@ -146,4 +141,7 @@ def test_faults_beside_a_member_of_a_former_release_cost_only_its_own_confluent(
         if server.title == "mgt2":
             server.helper_program = use_released(server.agent, release="0.4.0").program
 
-    disturb(shipped.start(new_site, confluent=followers(downgrade)), 180)
+    site = shipped.start(new_site, confluent=followers(downgrade))
+    # Release 0.4.0 kills its confluent when it loses its lease.
+    with site.servers[1].may_lose("confluent"):
+        disturb(site, 180)

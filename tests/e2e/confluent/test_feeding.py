@@ -41,8 +41,8 @@ def servers(world):
 
 
 def has(world, title, names, deadline=SOON):
-    """Waits until the program behind that member has these nodes, complete; their attributes. Starts the program if the
-    guard has ended it, as systemd does."""
+    """Waits until the program behind that member has these nodes, complete; their attributes. Starts the program after
+    a planned end, as systemd does."""
     program = world.hardware[title]
 
     def complete():
@@ -114,9 +114,10 @@ def test_a_restart_of_either_program_ends_with_the_same_nodes(servers, world):
 def test_without_quorum_power_stays_and_consoles_end(servers, world):
     has(world, "mgt1", ["n1", "n2"])
     wait_until(lambda: with_consoles(world.hardware["mgt1"].nodes()) == ["n1", "n2"], SOON, "consoles")
+    program = world.hardware["mgt1"]
+    program.process.expect_exit()
     servers[0].network("blackhole")
     servers[0].loses_quorum()
-    program = world.hardware["mgt1"]
     # by the agent or by the guard, whoever is first
     wait_until(lambda: not program.process.running or "shutdown /" in program.process.text, SOON, "all consoles to end")
     wait_until(lambda: not with_consoles(has(world, "mgt1", ["n1", "n2"])), SOON, "the nodes without consoles")

@@ -353,6 +353,7 @@ def test_a_request_for_a_member_without_confluent_fails_with_a_sentence(followin
     try:
         assert re.search("mgt3 (is|went) unreachable", first.error("n3"))
     finally:
+        third.start("confluent")
         following.serving()
 
 
@@ -502,7 +503,6 @@ def test_the_deadline_of_the_last_run_does_not_end_a_confluent_that_starts(follo
 
     wait_until(deadline, DEADLINE, "the guard to be armed")
     assert server.agent.process.term() == 0
-    server.process("confluent").expected_exit = True
     server.process("confluent").kill()
     left = deadline()
     starting = Process("starting", [sys.executable, "-c", "import signal; signal.pause()"])

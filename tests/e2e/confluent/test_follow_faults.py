@@ -92,6 +92,15 @@ def test_a_console_ends_whose_node_has_left_while_there_was_no_bridge(following,
 PROCESSES = {"member": ["agent", "bridge", "guard", "confluent"], "agent": ["agent"], "bridge": ["bridge"],
              "confluent": ["confluent"]}
 FAULTS = [f"{action} {what}" for what in PROCESSES for action in ("kill", "stop")] + ["cut member"]
+# The guard kills a confluent that can't be silenced in time, and the agent kills a bridge that hangs.
+LOSSES = {"stop member": ["confluent"], "stop confluent": ["confluent"], "kill bridge": ["confluent"],
+          "stop bridge": ["confluent", "bridge"]}
+
+
+@pytest.fixture(name="fault", params=FAULTS)
+def declare_losses(following, request):
+    with following.servers[1].may_lose(*LOSSES.get(request.param, ())):
+        yield request.param
 
 
 def carry_out(node, step, servers):
@@ -101,7 +110,6 @@ def carry_out(node, step, servers):
 
 
 @pytest.mark.takes(20)
-@pytest.mark.parametrize("fault", FAULTS)
 def test_no_node_is_stuck_or_installed_twice(following, fault):
     """The fault meets a node before each step. They try each step at the member that has failed, go on with the
     others, and keep asking it while it comes back."""
@@ -117,8 +125,6 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
     else:
         for name in PROCESSES[what]:
             getattr(victim.process(name), action)()
-    # the agent kills a bridge that hangs
-    victim.process("bridge").expected_exit |= fault == "stop bridge"
     healed = threading.Event()
 
     def finish(i):
@@ -154,14 +160,15 @@ def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(fol
     hung = victim.process("confluent")
     hung.stop()
     following.run("nodeattrib waiting", "info.note=a call that is ahead of the key")
-    carry_out(node, "key", [first])
-    try:
-        with victim.requested(node.name, node.key, "deploycfg") as status:
-            hung.cont()
-            assert status() != 401
-    except ConnectionError:
-        # a process that is killed closes its sockets before it can be reaped
-        wait_until(lambda: not hung.running, 5, "the confluent that refuses connections to end")
+    with victim.may_lose("confluent"):
+        carry_out(node, "key", [first])
+        try:
+            with victim.requested(node.name, node.key, "deploycfg") as status:
+                hung.cont()
+                assert status() != 401
+        except ConnectionError:
+            # a process that is killed closes its sockets before it can be reaped
+            wait_until(lambda: not hung.running, 5, "the confluent that refuses connections to end")
     following.run("noderemove waiting")
 
 
@@ -184,7 +191,9 @@ def test_nodes_stay_armed_while_a_confluent_that_serves_lacks_their_keys(followi
         assert following.stored("late", "deployment.apiarmed") == "once"
         assert following.stored("image", "secret.selfapiarmtoken")
     finally:
-        following.heal()
+        # The guard finds that its deadline has passed.
+        with victim.may_lose("confluent"):
+            following.heal()
     assert node.step("key", first) and register() == 200
     assert all(one.step("deploycfg", server) for one in (node, image) for server in following.servers)
     following.run("noderemove late,image")

@@ -24,7 +24,7 @@ def make_shared(shared_site):
 
 @pytest.fixture(name="site")
 def make_site(shared):
-    """mgt2 has the console of n2. No test may cost a confluent."""
+    """mgt2 has the console of n2."""
     shared.serving()
     for number in (1, 2, 3):
         shared.run(f"nodeattrib n{number} collective.manager=mgt{number}")
@@ -32,7 +32,6 @@ def make_site(shared):
     yield shared
     shipped.heal(shared)
     shipped.wait_for_consoles(shared)
-    assert not shipped.ended_confluents(shared)
 
 
 def permit(server):

@@ -67,7 +67,6 @@ def make_racks(shared_site):
 
 def follows(server):
     def has_loaded():
-        server.revive(["confluent"])
         state = server.state()
         return state["following"] and state["master_key"] == "*unencrypted:" + server.master_key
     wait_until(has_loaded, DEADLINE, f"{server} to follow")

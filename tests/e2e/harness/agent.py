@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from .ports import free_port
-from .process import Process
+from .process import Died, Process
 from .wait import wait_until
 from .wire import Session
 
@@ -20,10 +20,6 @@ SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|LeakSanitizer|runtime er
 # The answer of a member without quorum to a command that changes something.
 NO_QUORUM = ("Collective does not have quorum (a majority of etcd's voters is unreachable: "
              "collective status shows which are down)\n")
-
-
-class Died(Exception):
-    """An agent has ended although the test did not end it. No wait takes that for "not yet"."""
 
 
 class Answer:

@@ -29,7 +29,7 @@ import time
 from .agent import Answer
 from .follower_link import spawn
 from .netns import why_not
-from .process import Process
+from .process import Process, Service
 from .required import missing
 from .serial import CONTROLLER, CONTROLLER_COMMANDS
 from .wait import wait_until
@@ -212,7 +212,7 @@ class Confluent:
         self.kill()
         # It stays in the tests' session. Linux divides processor time between sessions first (autogroup), so with a
         # session of its own each confluent would get as much as all agents and etcds together.
-        self.process = Process("confluent", [*self.system.enter, *ENVIRONMENT, "unshare", "--mount", "sh", "-euc",
+        self.process = Service("confluent", [*self.system.enter, *ENVIRONMENT, "unshare", "--mount", "sh", "-euc",
                                              START, "sh", self.home, *PROGRAM], own_group=True)
         return self.process
 
@@ -220,6 +220,7 @@ class Confluent:
         """With the programs that it has started, as systemd does it."""
         if not self.process:
             return
+        self.process.expect_exit()
         own = os.readlink(f"/proc/{self.system.holder.pid}/ns/uts")
         for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
             with contextlib.suppress(OSError):

@@ -62,9 +62,10 @@ class StandIns:
         """Ends all but the agents. Returns complaints, also about what a confluent has silently refused."""
         found = []
         for server in self.site.servers:
-            for process in server.log:
+            # Confluent goes first, because the guard may kill one whose bridge has ended.
+            for process in sorted(server.log, key=lambda one: one.title != "confluent"):
                 try:
-                    failed = process.title == "bridge" and not process.expected_exit and process.term() != 0
+                    failed = process.title == "bridge" and not process.dead and process.term() != 0
                 except AssertionError:
                     failed = True
                 process.kill()

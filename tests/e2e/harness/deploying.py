@@ -12,7 +12,7 @@ import struct
 import subprocess
 
 from .confluent import CONFLUENT
-from .confluents import StandIns
+from .confluents import RealConfluents, StandIns
 from .follower_link import spawn
 from .following import DEADLINE, RealServer, Server
 from .required import missing
@@ -185,6 +185,8 @@ class Deployers(StandIns):
     def __init__(self, real=bool(CONFLUENT)):
         super().__init__()
         self.real, self.original = real, None
+        if real:
+            self.complaint = RealConfluents.complaint
 
     def attach(self, site):
         if not shutil.which("ssh-keygen"):
@@ -233,9 +235,7 @@ class Deployers(StandIns):
         for server in self.site.servers:
             for port in (443, *server.udp):
                 server.close(port)
-            for process in server.log:
-                process.kill()
-        return []
+        return super().stop()
 
 
 class DeadMount:

@@ -4,7 +4,7 @@
 
 FOLDER has its key, its certificate and what it keeps over a restart. It listens at SOCKET and at PORT of 127.0.0.1;
 LEADER_PORT stands for 13001. Nodes, web users and tests reach it at SOCKET.control: see class Control. A console
-repeats what is typed. After `shutdown` it starts again, as confluent does under systemd."""
+repeats what is typed. It ends at `shutdown`."""
 
 import contextlib
 import ctypes
@@ -69,7 +69,7 @@ class Program:
                 print(operation, path, flush=True)
             self.link.idle.wait()
             if operation == "shutdown":
-                os.execv(sys.executable, [sys.executable, "-m", "harness.follower", *sys.argv[1:]])
+                os._exit(0)
             if operation == "start":
                 return self.console(frames, path.split("/")[2])
             for frame in self.answer(operation, path.strip("/").split("/"), request.get("parameters") or {}):

@@ -17,7 +17,7 @@ from .confluent_control import Control
 from .follower_link import Frames, tls_context
 from .guard import LIST, Group, Guard
 from .ports import free_port
-from .process import Process
+from .process import Service, check_services
 from .wait import holds_for, wait_until
 from .wire import Session
 
@@ -33,7 +33,7 @@ def make_certificate(folder):
 
 def start_bridge(agent, program=None):
     """Returns the process when it is ready, as systemd does. Before that, SIGTERM would kill it."""
-    process = Process("bridge", [*agent.enter, program or agent.program, "-c", agent.config_file, "--bridge"])
+    process = Service("bridge", [*agent.enter, program or agent.program, "-c", agent.config_file, "--bridge"])
     process.wait_for_line("ready for the agent", DEADLINE)
     return process
 
@@ -47,7 +47,7 @@ class Server:
     def __init__(self, agent, version):
         self.agent, self.title, self.version = agent, agent.title, version
         self.host = agent.host
-        self.ready_at, self.ended = 0, []  # see shipped.py
+        self.losable = ()  # see may_lose()
         self.folder, self.port, self.socket = self.place()
         self.group = Group(os.path.join(agent.home, "group"), LIST)
         self.processes, self.log = {}, []
@@ -77,7 +77,9 @@ class Server:
         return self.agent.process if name == "agent" else self.processes.get(name)
 
     def start(self, name):
+        check_services()
         if name == "agent":
+            self.agent.check_alive()
             self.agent.start()
             return
         enter, program = self.agent.enter, self.helper_program
@@ -88,11 +90,12 @@ class Server:
         else:
             process = self.start_confluent()
             self.group.add(process)
+        process.owner, process.may_end = self.title, name in self.losable
         self.processes[name] = process
         self.log.append(process)
 
     def start_confluent(self):
-        return Process("confluent", [*self.agent.enter, sys.executable, "-m", "harness.follower", self.socket,
+        return Service("confluent", [*self.agent.enter, sys.executable, "-m", "harness.follower", self.socket,
                                      self.folder, str(self.port), str(self.agent.port), self.version],
                        cwd=os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -112,12 +115,35 @@ class Server:
         return session.close()
 
     def revive(self, names=("confluent", "guard", "bridge", "agent")):
-        """Continues those that are stopped, and starts those that have ended, as systemd would."""
+        """Continues those that are stopped, and starts those that have not run yet or whose end was planned."""
         for name in names:
             process = self.process(name)
             if process and process.running:
                 process.cont()
             else:
+                self.start(name)
+
+    @contextlib.contextmanager
+    def may_lose(self, *names):
+        """Declares that the product may end these (confluent, guard, bridge) during the block, also repeatedly."""
+        def declare(losable):
+            self.losable = losable
+            for name, process in self.processes.items():
+                if not process.dead:
+                    process.may_end = name in losable
+
+        before = self.losable
+        declare((*before, *names))
+        try:
+            yield
+        finally:
+            declare(before)
+
+    def restart_lost(self):
+        """Starts those that have ended as may_lose() allows, as systemd would."""
+        for name, process in list(self.processes.items()):
+            if process.may_end and not process.expected_exit and not process.running:
+                self.agent.world.note(f"{self}: its {name} has ended with status {process.popen.returncode}")
                 self.start(name)
 
     # its confluent

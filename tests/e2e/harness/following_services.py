@@ -9,7 +9,7 @@ import sys
 
 from .following import start_bridge
 from .guard import LIST, Group, Guard
-from .process import Process
+from .process import Service
 from .services import BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
 from .wait import wait_until
 from .wire import Session
@@ -83,7 +83,7 @@ class FollowingServices(Services):
     def _start_follower(self):
         server = self.server
         os.makedirs(os.path.dirname(self.socket), exist_ok=True)
-        self.processes[CONFLUENT] = Process("confluent", [
+        self.processes[CONFLUENT] = Service("confluent", [
             sys.executable, "-m", "harness.follower", self.socket, server.config_dir, str(PORT), str(server.port),
             "3.15.6"], cwd=pathlib.Path(__file__).parents[1])
         self.group.add(self.processes[CONFLUENT])

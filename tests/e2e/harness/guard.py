@@ -5,7 +5,7 @@ import socket
 import struct
 import time
 
-from .process import Process
+from .process import Service
 from .wait import wait_until
 
 FORMAT = b"collective-guard 1"
@@ -70,7 +70,7 @@ class Guard:
         self.start()
 
     def start(self):
-        self.process = Process("guard", self.argv)
+        self.process = Service("guard", self.argv)
         self.process.wait_for_line("ready to end", 15)
 
     def deadline(self):

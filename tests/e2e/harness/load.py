@@ -13,8 +13,8 @@ import itertools
 import threading
 import time
 
-from .agent import Died
 from .etcdclient import b64
+from .process import Died
 from .wait import wait_until
 
 DIRECT = "/load/"

@@ -18,6 +18,10 @@ PIPE_CAPACITY = 16 * os.sysconf("SC_PAGE_SIZE")
 Stat = collections.namedtuple("Stat", "state flags cpu_seconds")
 
 
+class Died(Exception):
+    """A process has ended although the test had not planned that. No wait takes it for "not yet"."""
+
+
 def read_stat(pid):
     """From /proc/PID/stat; None if the process is gone."""
     try:
@@ -139,9 +143,13 @@ class Process:
         self._reader.join(2)
         return code
 
+    def expect_exit(self):
+        """The test is about to end it. That does not excuse an end that has already happened."""
+        self.expected_exit = self.expected_exit or not self.dead
+
     def kill(self):
         """kill -9, and gone when this returns."""
-        self.expected_exit = True
+        self.expect_exit()
         if self.running:
             self.popen.kill()
         self.stopped = False
@@ -149,7 +157,7 @@ class Process:
 
     def term(self, deadline=10):
         """SIGTERM; the exit status. A process that does not end in time is killed and an error."""
-        self.expected_exit = True
+        self.expect_exit()
         if self.stopped:
             self.cont()
         self.signal(signal.SIGTERM)
@@ -173,3 +181,39 @@ class Process:
 
     def cpu_seconds(self):
         return read_stat(self.pid).cpu_seconds
+
+
+class Service(Process):
+    """A confluent, guard or bridge. On a real server systemd restarts these, which hides their end but not its cost.
+
+    So an end fails the test, at its next wait or when it is over, unless the test has called kill() or term(), or has
+    set `expected_exit`. `may_end` allows an end only while it is set: see Server.may_lose()."""
+
+    watched = []
+
+    def __init__(self, *args, **kwargs):
+        super().__init__(*args, **kwargs)
+        self.owner, self.may_end = "", False
+        Service.watched.append(self)
+
+    def unplanned_end(self):
+        """Describes it, or returns None."""
+        if self.running or self.expected_exit or self.may_end:
+            return None
+        name = f"{self.owner} {self.title}".strip()
+        return f"{name} ended with status {self.popen.returncode}, which the test had not planned:\n{self.text[-2000:]}"
+
+
+def check_services():
+    for service in Service.watched:
+        if text := service.unplanned_end():
+            raise Died(text)
+
+
+def take_unplanned_ends():
+    """Describes each end once, so that it fails only one of the tests that share a site."""
+    ended = [service for service in Service.watched if service.dead]
+    for service in ended:
+        service.popen.wait()
+        Service.watched.remove(service)
+    return list(filter(None, map(Service.unplanned_end, ended)))

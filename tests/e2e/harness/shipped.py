@@ -3,8 +3,7 @@
     site = shipped.start(new_site, hardware={"grace": 5})
     with shipped.cut(site, site.servers[0]):            # each fault lasts for its block
         shipped.supervise(site, 8)
-    shipped.heal(site)
-    assert not shipped.ended_confluents(site)"""
+    shipped.heal(site)"""
 
 import contextlib
 import pathlib
@@ -13,17 +12,15 @@ import time
 from .confluent import CONFLUENT
 from .following import DEADLINE
 from .networks import Namespaces
-from .wait import wait_until
+from .wait import holds_for, wait_until
 
 TTL = 6
 
 
 def start(make_site, **arguments):
-    """Three servers on a wire. From now on a confluent that ends counts in ended_confluents()."""
+    """Three servers on a wire."""
     site = make_site(network=Namespaces(), ttl=TTL, **arguments).start()
     wait_for_consoles(site)
-    for server in site.servers:
-        server.ready_at = time.monotonic()
     return site
 
 
@@ -73,7 +70,7 @@ def terminated(name, server):
 
 @contextlib.contextmanager
 def without_power(site, server):
-    restart_confluents(site)
+    restart_lost(site)
     site.wire.isolate(server.host)
     if server.confluent:
         server.confluent.kill()
@@ -92,31 +89,21 @@ def without_power(site, server):
 # in the place of systemd
 
 
-def restart_confluents(site):
-    """Starts and records those that have ended although the test did not end them."""
+def restart_lost(site):
     for server in site.servers:
-        process = server.process("confluent")
-        if process.running or process.expected_exit:
-            continue
-        text = f"its confluent has ended with status {process.popen.returncode}"
-        site.note(f"{server}: {text}")
-        if server.ready_at:
-            server.ended.append(f"{text} at {time.monotonic() - site.began:.1f} s")
-        server.start("confluent")
+        server.agent.check_alive()
+        server.restart_lost()
 
 
 def supervise(site, seconds):
-    """Lets that time pass."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        restart_confluents(site)
-        time.sleep(0.1)
+    """Lets that time pass. Only what Server.may_lose() names may end meanwhile, and is started again."""
+    holds_for(lambda: restart_lost(site) or True, seconds, "nothing ends", every=0.1)
 
 
 def wait(site, condition, what, deadline=3 * DEADLINE):
-    """As wait_until(), while confluents that end are started again."""
+    """As wait_until(), with the same supervision."""
     def supervised():
-        restart_confluents(site)
+        restart_lost(site)
         return condition()
     return wait_until(supervised, deadline, what, every=0.2)
 
@@ -128,16 +115,6 @@ def heal(site):
 
 
 # what has happened
-
-
-def ended_confluents(site):
-    """(server, text) for each confluent that has ended since start() although the test did not end it."""
-    restart_confluents(site)
-    ended = [(server, text) for server in site.servers for text in server.ended]
-    # A stand-in that is asked to shut down starts again within its process.
-    return ended + [(server, f"its confluent was shut down at {when - site.began:.1f} s")
-                    for server in site.servers for process in server.log for when, line in process.lines
-                    if when > server.ready_at and line.startswith("shutdown /")]
 
 
 def wait_for_consoles(site):

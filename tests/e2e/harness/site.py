@@ -217,7 +217,7 @@ class Site:
                    DEADLINE, "a write")
         for server in servers:
             def serves(server=server):
-                server.revive(["confluent"])
+                server.restart_lost()
                 # Serving resumes node by node, and the probe's change puts it ahead of the others.
                 return (server.state()["following"] and server.value("probe", "info.note") == mark and
                         server.control("offer", "probe") and not server.muted_nodes())

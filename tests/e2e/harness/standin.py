@@ -23,7 +23,7 @@ import threading
 import time
 
 from .conversations import recorded
-from .process import Process
+from .process import Service
 from .wait import wait_until
 from .wire import DESCRIPTOR, JSON, TEXT, Session
 
@@ -44,7 +44,7 @@ class StandIn:
 
     def start(self):
         here = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-        self.process = Process(f"hardware {self.path}",
+        self.process = Service(f"hardware {self.path}",
                                [sys.executable, "-m", "harness.standin", self.path, *self.args], cwd=here)
         wait_until(self.answers, 15, "the stand-in for confluent to answer")
 

@@ -7,14 +7,13 @@ import types
 
 import pytest
 
-from harness.agent import Died
 from harness.echo import echo
 from harness.etcd import EtcdCluster
 from harness.etcdclient import EtcdClient, EtcdError
 from harness.fleet import Recorder
 from harness.load import Writer
 from harness.own import ServerEtcd
-from harness.process import Process
+from harness.process import Died, Process
 from harness.proxy import Network
 from harness.wait import Timeout, wait_until
 

@@ -3,8 +3,10 @@
 import subprocess
 import time
 
+from .process import check_services
+
 # What a condition may raise: it is not true yet. A command that hangs is one that may answer next time. Any other
-# exception is a fault of the test, or of the product (agent.Died), and ends the wait.
+# exception is a fault of the test, or of the product (process.Died), and ends the wait.
 NOT_YET = (AssertionError, OSError, subprocess.TimeoutExpired)
 
 # Each poll costs the test, an agent or etcd processor time. With `back_off`, which is for tests that measure no time, a
@@ -27,6 +29,7 @@ def wait_until(condition, deadline, what, every=None):
     end = began + deadline
     last = None
     while True:
+        check_services()
         try:
             last = condition()
             if last:
@@ -43,6 +46,7 @@ def holds_for(condition, seconds, what, every=0.05):
     """Asserts that condition() is true now and at every look during the given time."""
     end = time.monotonic() + seconds
     while True:
+        check_services()
         seen = condition()
         assert seen, f"did not hold: {what}; seen: {seen!r}"
         if time.monotonic() >= end:
