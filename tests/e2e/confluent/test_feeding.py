@@ -91,6 +91,8 @@ def test_a_failover_feeds_only_the_difference(servers, world):
     has(world, "mgt1", ["n1", "n2"])
     has(world, "mgt2", ["n3", "n4"])
     before = len(world.hardware["mgt1"].asked())
+    # The guard kills a program whose agent no longer renews the lease.
+    world.hardware["mgt2"].process.expect_exit()
     servers[1].kill()
     has(world, "mgt1", ["n1", "n2", "n3", "n4"], SOON + servers[1].ttl)
     changed = [path for operation, path in world.hardware["mgt1"].asked()[before:] if operation == "create"]

@@ -134,6 +134,7 @@ def test_what_changes_during_a_load_arrives_after_it(stand_ins, stand_in):
 
 def test_a_confluent_that_has_lost_its_database_joins_again(following, server):
     server.lose_database()
+    server.start("confluent")
     following.serving()
     state = server.state()
     assert (state.get("joins", 1), state["loads"]) == (1, 1) and state["master_key"].endswith(server.master_key)
