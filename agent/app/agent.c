@@ -394,6 +394,20 @@ static void agent_on_confluent_behind(bool behind, void *arg)
 	status_report(agent->status, FINDING_CONFLUENT_BEHIND, behind ? "" : NULL);
 }
 
+static void agent_on_keys_delayed(const char *members, void *arg)
+{
+	const struct agent *agent = arg;
+
+	status_report(agent->status, FINDING_KEYS_DELAYED, members);
+}
+
+static bool agent_files_hang(void *arg)
+{
+	const struct agent *agent = arg;
+
+	return status_is_common(agent->status, FINDING_FILES_UNREADABLE);
+}
+
 /* Requests for the hardware of nodes are served from now on. */
 static void start_hardware(struct agent *agent, bool joined)
 {
@@ -409,6 +423,8 @@ static void start_hardware(struct agent *agent, bool joined)
 		.stopping = &agent->keeps_consoles,
 		.bridge_pid = &agent->bridge_pid,
 		.behind = agent_on_confluent_behind,
+		.files_hang = agent_files_hang,
+		.delayed = agent_on_keys_delayed,
 		.guard_changed = agent_on_member_changed,
 		.arg = agent,
 	});

@@ -53,7 +53,8 @@ tests_sim_sim_voters_LDADD = $(AGENT_LIBS)
 
 check_PROGRAMS += tests/sim/sim_keys
 TESTS += tests/sim/sim_keys
-tests_sim_sim_keys_SOURCES = tests/sim/runner.c tests/sim/runner.h tests/sim/sim_keys.c
+tests_sim_sim_keys_SOURCES = tests/sim/runner.c tests/sim/runner.h tests/sim/sim_keys.c \
+	tests/sim/keys_etcd.c tests/sim/keys_etcd.h
 tests_sim_sim_keys_LDADD = $(AGENT_LIBS)
 
 .PHONY: check-sim

@@ -1,12 +1,19 @@
 /*
  * sim_keys: nodes get their API keys, and consoles are logged, while confluents, bridges and agents are slow, hang, restart or are cut off (runner.h).
  *
- * The decisions are those of the product: barrier/rounds.c, follow/permit.c and bridge/allow.c. Around them are models of
+ * The decisions are those of the product: barrier/rounds.c, barrier/servers.c, follow/permit.c, bridge/allow.c and
+ * model/deployment.c. Around them are models of
  * etcd, the channel, the bridge, the guard and confluent, which advance in steps of STEP. A key is the revision at which its hash was stored.
  *
- * Safety: a confluent that serves nodes has every key that was handed out. That includes one that hangs, because it answers
+ * Safety: a confluent that serves a node has the key that it was given. That includes one that hangs, because it answers
  * the requests that have waited when it goes on. Liveness: after CALM only one fault remains, for good; keys are handed out
  * in spite of it.
+ *
+ * Installers: the last two nodes are deployed again and again. Each deployment has one key. A report is answered only when it is
+ * stored, never ends a later deployment, and is followed by no boot offer. Reads and reports outlast the lease by the grace.
+ *
+ * Racks: in a fourth of the worlds nodes have two candidates, which change. In the worlds of --large one rack deploys among 100
+ * members, and only the others fail. No key may be late there, or take more questions than with two members.
  *
  * Consoles: they are closed when the grace has passed in which others could take the nodes, and not before. A confluent is killed
  * only if it or its bridge has a fault; in every fourth world no node is armed, and that fault has to last for PERMIT_HANG.
@@ -21,22 +28,31 @@
 #include <string.h>
 
 #include "barrier/rounds.h"
+#include "barrier/servers.h"
 #include "base/macros.h"
+#include "base/mem.h"
 #include "core/prng.h"
 #include "follow/permit.h"
+#include "model/db.h"
+#include "model/deployment.h"
+#include "tests/sim/keys_etcd.h"
 #include "tests/sim/runner.h"
 
-#define MS	 USEC_PER_MSEC
-#define S	 USEC_PER_SEC
-#define STEP	 (50 * MS)
-#define TTL	 (6 * S)
-#define SILENCE	 (3 * S) /* until the bridge counts as unreachable */
-#define CALM	 (100 * S)
-#define SETTLED	 (CALM + 15 * S)
-#define RECOVERY (2 * PERMIT_SLOW + 30 * S)
-#define MEMBERS	 3
-#define NODES	 4
-#define OVERLAY	 4 /* calls until confluent has been told of all nodes whether it serves them */
+#define MS	  USEC_PER_MSEC
+#define S	  USEC_PER_SEC
+#define STEP	  (50 * MS)
+#define TTL	  (6 * S)
+#define SILENCE	  (3 * S) /* until the bridge counts as unreachable */
+#define CALM	  (100 * S)
+#define SETTLED	  (CALM + 15 * S)
+#define RECOVERY  (2 * PERMIT_SLOW + 30 * S)
+#define REBOOT	  (10 * S)
+#define MEMBERS	  100	      /* at most */
+#define INSTALLER (NODES - 2) /* the first */
+/* In a large world: when all members have started, and its end. */
+#define STARTED	  (8 * S)
+#define LARGE_END (30 * S)
+#define OVERLAY	  4 /* calls until confluent has been told of all nodes whether it serves them */
 
 enum mutation {
 	MUTATION_NONE,
@@ -53,6 +69,16 @@ enum mutation {
 	MUTATION_RELIEF,
 	MUTATION_NO_HOLD,
 	MUTATION_HOLD,
+	MUTATION_EVERYBODY,
+	MUTATION_FORMER,
+	MUTATION_ARMED,
+	MUTATION_READS,
+	MUTATION_GIVE_UP,
+	MUTATION_EARLY,
+	MUTATION_FENCE,
+	MUTATION_RIVAL,
+	MUTATION_PENDING,
+	MUTATION_REPORT,
 	MUTATION_COUNT
 };
 
@@ -70,6 +96,16 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_RELIEF] = "the bridge leaves the guard's deadline to the agent",
 	[MUTATION_NO_HOLD] = "the grace runs out although nobody has quorum",
 	[MUTATION_HOLD] = "the grace does not run out although others have quorum",
+	[MUTATION_EVERYBODY] = "a node waits for all members",
+	[MUTATION_FORMER] = "a former candidate is not waited for",
+	[MUTATION_ARMED] = "an armed node is answered without a lease",
+	[MUTATION_READS] = "reads end with the lease",
+	[MUTATION_GIVE_UP] = "a report is given up with the lease",
+	[MUTATION_EARLY] = "a held report is answered when its time is up",
+	[MUTATION_FENCE] = "a held report is stored whatever has changed",
+	[MUTATION_RIVAL] = "a key is handed out although a later one has replaced it",
+	[MUTATION_PENDING] = "only armed nodes give the guard its short deadline",
+	[MUTATION_REPORT] = "a confluent without a leader outlives the answer to a report",
 };
 
 /* Those up to NO_CHANNEL may remain for good. */
@@ -92,7 +128,7 @@ static const char *const faults[FAULTS] = {"confluent is slow", "confluent hangs
 	"confluent is dead", "confluent does not join", "cut off from the members",
 	"cut off from etcd", "the watch stalls", "the agent hangs", "the agent is down",
 	"the bridge hangs", "the bridge is down"};
-static const char *const names[MEMBERS] = {"mgt1", "mgt2", "mgt3"};
+static char names[MEMBERS][16];
 
 struct confluent {
 	enum { ABSENT, JOINING, LOADING, FOLLOWING } state;
@@ -100,7 +136,7 @@ struct confluent {
 	usec_t latency;			/* while it is slow */
 	int64_t has, call, keys[NODES]; /* revisions: of everything, and of single nodes */
 	unsigned call_nodes, calls;	/* a mask; 0: the call has everything */
-	bool call_serves, call_consoles, consoles;
+	bool call_serves, call_consoles, consoles, call_answers, answers;
 	int served; /* of OVERLAY parts of the nodes */
 };
 
@@ -109,6 +145,7 @@ struct question {
 	struct rounds_member *member;
 	struct rounds_wait wait;
 	unsigned nodes; /* that it names */
+	bool report;
 	enum { CLOSED, SENT, TAKEN, CONFIRMED, FAILED } state;
 };
 
@@ -120,6 +157,8 @@ struct server {
 	int64_t asks[MEMBERS], has, written; /* barrier/NAME */
 	/* the agent */
 	struct rounds rounds;
+	struct cache cache;
+	struct servers *servers;
 	struct permit_facts facts;
 	struct permit permit;
 	usec_t valid_until, told; /* the lease; the deadline that the guard was given */
@@ -138,30 +177,55 @@ struct server {
 	struct confluent confluent;
 	/* for the checks */
 	usec_t sound_at, faulty_at; /* when confluent and bridge last had no fault, and had one */
+	usec_t slow_at;		    /* when confluent last hung or was slow */
 	usec_t may_keep, must_keep; /* the grace begins at the latest, and at the earliest */
 };
 
-struct node {
+/* A request for a key, or a report. */
+struct request {
 	struct rounds_wait wait;
+	const char *servers[MEMBERS + 1];
+	int node;
 	usec_t next;		/* it gives up, or asks again */
-	struct server *storing; /* has yet to learn that etcd has the key */
+	struct server *storing; /* has yet to learn that etcd has it */
+	bool report;
+};
+
+struct node {
+	struct request key_request, rival, report; /* the rival asks for the same node's key */
 	int64_t key;
+	/* installers */
+	enum { IDLE, BOOTING, ASKING, RUNNING, HELD, STORED } stage;
+	usec_t due;
+	int64_t order,
+		keyed; /* the deployment that it carries out, and the last that has got a key */
+	bool found[MEMBERS]; /* by its search */
+	struct server *reported_at;
+	struct deployment deployment; /* of its report */
+	int64_t staged; /* the last deployment whose report was answered, and whose servers were asked */
+	usec_t rebooted_at;
+	bool unheard; /* a fault has kept the report's questions from the other servers */
 };
 
 struct tally {
-	uint64_t keys, abandoned, ended;
+	uint64_t keys, abandoned, ended, reports, dropped;
+	uint64_t large_waits, large_questions;
 };
 
 struct world {
 	const struct runner_world *options;
 	struct tally *tally;
 	struct prng prng;
-	bool former, armed;
+	bool former, armed, racks, large;
+	bool crowd; /* the nodes before INSTALLER ask for keys all the time */
+	int n;	    /* members */
+	uint64_t waits, questions;
+	struct node_log log;
 	const char *violation;
 	usec_t grace;
 	usec_t now, handed_at;
-	int64_t revision;
-	struct server servers[MEMBERS];
+	int64_t revision, moved; /* the last one, and the last that has changed candidates */
+	struct server *servers;
 	struct node nodes[NODES];
 };
 
@@ -197,7 +261,29 @@ static void trace(const struct world *w, const struct server *s, const char *wha
 			what, number);
 }
 
+static struct version etcd_read(const struct world *w, int node)
+{
+	return node_log_at(&w->log, node, w->revision);
+}
+
+static int64_t etcd_write(struct world *w, struct version version)
+{
+	version.revision = ++w->revision;
+	node_log_add(&w->log, version);
+	return w->revision;
+}
+
+static bool is_candidate(const struct version *version, int member)
+{
+	return version->rack == NO_RACK || member == 0 || member == version->rack;
+}
+
 /* ---- confluent, the bridge and the guard ---- */
+
+static struct version confluent_read(const struct world *w, const struct server *s, int node)
+{
+	return node_log_at(&w->log, node, MAX(s->confluent.has, s->confluent.keys[node]));
+}
 
 static void confluent_end(struct world *w, struct server *s, const char *why)
 {
@@ -228,6 +314,12 @@ static bool bridge_serves(const struct world *w, const struct server *s)
 	return allow_serving(&s->allowed, w->now);
 }
 
+static bool bridge_answers(const struct world *w, const struct server *s)
+{
+	return bridge_serves(w, s) ||
+	       (allow_answering(&s->allowed, w->now) && !broken(w, MUTATION_READS));
+}
+
 static enum bridge_state bridge_state(const struct server *s)
 {
 	static const enum bridge_state states[] = {
@@ -243,6 +335,8 @@ static bool bridge_has_switched(const struct world *w, const struct server *s)
 
 	if (c->call && (c->call_serves != serves || c->call_consoles != consoles))
 		return false;
+	if (c->answers != bridge_answers(w, s) || (c->call && c->call_answers != c->answers))
+		return false;
 	return c->served == (serves ? OVERLAY : 0) && c->consoles == consoles;
 }
 
@@ -252,7 +346,7 @@ static void bridge_step(struct world *w, struct server *s)
 		.now = w->now,
 		.state = bridge_state(s),
 		.switched = bridge_has_switched(w, s),
-		.armed_switched = bridge_has_switched(w, s),
+		.deploying_switched = bridge_has_switched(w, s),
 	};
 
 	if (!compliance_update(&s->compliance, &s->allowed, &facts) || broken(w, MUTATION_RELIEF))
@@ -279,13 +373,13 @@ static void confluent_follow(struct world *w, struct server *s)
 			if (c->call_nodes & 1U << i)
 				c->keys[i] = c->call;
 		}
-		if (!c->call_nodes)
+		if (!c->call_nodes) {
 			c->has = c->call;
-		if (!c->call_nodes)
 			c->served = c->call_serves ? MIN(c->served + 1, OVERLAY)
 						   : MAX(c->served - 1, 0);
-		if (!c->call_nodes)
 			c->consoles = c->call_consoles;
+			c->answers = c->call_answers;
+		}
 		c->call = 0;
 	}
 	if (!c->call || !suffers(w, s, HANGS))
@@ -304,6 +398,9 @@ static void confluent_follow(struct world *w, struct server *s)
 	c->call_consoles = allow_consoles(&s->allowed, w->now);
 	if (c->consoles && !c->call_consoles && w->now < s->must_keep + w->grace)
 		w->violation = "consoles are closed before the grace has passed";
+	c->call_answers = bridge_answers(w, s);
+	if (c->answers && !c->call_answers && w->now < s->must_keep + w->grace)
+		w->violation = "running installers get errors before the grace has passed";
 	c->due = w->now + (suffers(w, s, SLOW) ? c->latency : between(w, 0, 100 * MS));
 }
 
@@ -343,7 +440,7 @@ static void agent_on_moved(void *arg, const struct sm *sm, int from UNUSED)
 {
 	const struct world *w = arg;
 
-	for (const struct server *s = w->servers; s < w->servers + MEMBERS; s++) {
+	for (const struct server *s = w->servers; s < w->servers + w->n; s++) {
 		if (sm == &s->permit.sm)
 			trace(w, s, sm_name(sm), s->view);
 	}
@@ -355,7 +452,7 @@ static void agent_restart(struct world *w, struct server *s)
 
 	while ((wait = list_first(&s->rounds.waits, struct rounds_wait, link)))
 		list_del(&wait->link);
-	for (int i = 0; i < MEMBERS; i++) {
+	for (int i = 0; i < w->n; i++) {
 		struct question *in = &w->servers[i].questions[s - w->servers];
 
 		list_del(&s->questions[i].wait.link);
@@ -369,9 +466,15 @@ static void agent_restart(struct world *w, struct server *s)
 	s->heard = s->satisfied = s->valid_until = s->told = s->allowed.serial = 0;
 	memset(s->demands, 0, sizeof(s->demands));
 	for (int i = 0; i < NODES; i++) {
-		if (w->nodes[i].storing == s)
-			w->nodes[i].storing = NULL;
+		if (w->nodes[i].key_request.storing == s)
+			w->nodes[i].key_request.storing = NULL;
+		if (w->nodes[i].rival.storing == s)
+			w->nodes[i].rival.storing = NULL;
 	}
+	servers_free(s->servers);
+	s->servers = servers_new(&(struct hash_key){1, 2});
+	for (int i = 0; i < w->n; i++)
+		servers_member(s->servers, names[i]);
 }
 
 static int64_t agent_confirmed(const struct server *s)
@@ -391,9 +494,10 @@ static int64_t agent_needed(const struct server *s)
 }
 
 static void agent_asked(
-	struct world *w, struct server *s, int64_t revision, unsigned nodes, bool patient)
+	struct world *w, struct server *s, int64_t revision, unsigned nodes, enum asker asker)
 {
-	if (revision <= agent_confirmed(s) && patient && s->permit.sm.state != PERMIT_ORPHANED)
+	if (revision <= agent_confirmed(s) && asker != ASKER_IMPATIENT &&
+		s->permit.sm.state != PERMIT_ORPHANED)
 		return;
 	for (int i = 0; i < NODES; i++) {
 		if (!(nodes & 1U << i))
@@ -402,7 +506,10 @@ static void agent_asked(
 			s->demands[i].high ? MIN(s->demands[i].low, revision) : revision;
 		s->demands[i].high = MAX(s->demands[i].high, revision);
 	}
-	permit_asked(&s->permit, revision, patient || broken(w, MUTATION_PATIENT), w->now);
+	if ((asker == ASKER_IMPATIENT && broken(w, MUTATION_PATIENT)) ||
+		(asker == ASKER_REPORT && broken(w, MUTATION_REPORT)))
+		asker = ASKER_PATIENT;
+	permit_asked(&s->permit, revision, asker, w->now);
 }
 
 static void agent_check_demands(struct world *w, struct server *s)
@@ -426,7 +533,7 @@ static void agent_talk_to_etcd(struct world *w, struct server *s)
 {
 	struct permit_facts *f = &s->facts;
 
-	for (int i = 0; i < MEMBERS; i++) {
+	for (int i = 0; i < w->n; i++) {
 		if (s->active[i] || w->now >= s->valid_until)
 			s->active_at[i] = w->now;
 	}
@@ -445,7 +552,9 @@ static void agent_talk_to_etcd(struct world *w, struct server *s)
 	if (suffers(w, s, NO_WATCH))
 		return;
 	f->cached = w->revision;
-	for (int i = 0; i < MEMBERS; i++)
+	cache_feed(&s->cache, &w->log, f->cached);
+	servers_update(s->servers, s->cache.db, SIZE_MAX);
+	for (int i = 0; i < w->n; i++)
 		s->active[i] = w->servers[i].registered;
 }
 
@@ -470,7 +579,6 @@ static void agent_read_status(struct world *w, struct server *s)
 	f->bridge.applied = c->state == FOLLOWING ? c->has : c->state == JOINING ? 0 : s->view;
 	f->bridge.busy = !bridge_is_idle(w, s);
 	f->bridge.switched = bridge_has_switched(w, s);
-	f->bridge.deploying = w->armed;
 	f->bridge.silent =
 		c->state == FOLLOWING && w->now - c->silent_since >= S ? c->silent_since : 0;
 	compliance_report(&s->compliance, &s->allowed, &f->bridge);
@@ -481,7 +589,7 @@ static void agent_poll_others(struct world *w, struct server *s)
 {
 	bool shared = true;
 
-	for (const struct server *other = w->servers; other < w->servers + MEMBERS; other++) {
+	for (const struct server *other = w->servers; other < w->servers + w->n; other++) {
 		if (!agent_runs(w, other) || suffers(w, other, NO_CHANNEL) ||
 			w->now < other->valid_until)
 			shared = false;
@@ -516,6 +624,17 @@ static void agent_instruct(struct world *w, struct server *s)
 	bridge_step(w, s);
 }
 
+static bool agent_is_deploying(const struct world *w, const struct server *s)
+{
+	bool armed = false;
+
+	if (!broken(w, MUTATION_PENDING))
+		return servers_is_deploying(s->servers, (uint32_t)(s - w->servers));
+	for (int i = 0; i < NODES; i++)
+		armed |= node_log_at(&w->log, i, s->facts.cached).armed;
+	return armed;
+}
+
 static void agent_follow(struct world *w, struct server *s)
 {
 	struct permit_facts *f = &s->facts;
@@ -527,6 +646,7 @@ static void agent_follow(struct world *w, struct server *s)
 	if (s->permit.sm.state == PERMIT_GRACE || s->permit.sm.state == PERMIT_HOLDING)
 		agent_poll_others(w, s);
 	f->now = w->now;
+	f->deploying = agent_is_deploying(w, s);
 	f->lease_end = w->now < s->valid_until ? s->valid_until : 0;
 	f->sent = bridge_runs(w, s) ? f->cached : 0;
 	f->registered = broken(w, MUTATION_RETURN) ? 1 : s->registered;
@@ -554,7 +674,11 @@ static void question_step(
 			.revision = q->member->asked, .begun = w->now, .local = true};
 		q->wait.narrow = q->nodes;
 		rounds_add(&to->rounds, &q->wait);
-		agent_asked(w, to, q->wait.revision, q->nodes, !w->former || from != w->servers);
+		if (w->former && from == w->servers)
+			agent_asked(w, to, q->wait.revision, q->nodes, ASKER_IMPATIENT);
+		else
+			agent_asked(w, to, q->wait.revision, q->nodes,
+				q->report ? ASKER_REPORT : ASKER_PATIENT);
 	} else if (q->state >= CONFIRMED) {
 		rounds_answered(q->member, q->state == CONFIRMED, w->now);
 		q->state = CLOSED;
@@ -563,7 +687,7 @@ static void question_step(
 
 static int index_of(const struct rounds_member *m)
 {
-	return m->name[3] - '1';
+	return (int)strtol(m->name + strlen("mgt"), NULL, 10) - 1;
 }
 
 static void detour_step(struct world *w, struct server *s)
@@ -586,7 +710,7 @@ static void detour_step(struct world *w, struct server *s)
 		m->confirmed = MAX(m->confirmed, other->has);
 		if (other->asks[s - w->servers] > s->heard) {
 			s->heard = other->asks[s - w->servers];
-			agent_asked(w, s, s->heard, 0, true);
+			agent_asked(w, s, s->heard, 0, ASKER_PATIENT);
 		}
 	}
 	has = MIN(agent_confirmed(s), s->heard);
@@ -596,37 +720,93 @@ static void detour_step(struct world *w, struct server *s)
 	}
 }
 
+/* The second transaction, which disarms an installer unless its key was replaced. */
+static void key_hand_out(struct world *w, struct server *s, const struct request *request)
+{
+	struct node *node = &w->nodes[request->node];
+	struct version version = etcd_read(w, request->node);
+
+	if (request->node >= INSTALLER) {
+		if (suffers(w, s, NO_ETCD) ||
+			(version.key != request->wait.revision && !broken(w, MUTATION_RIVAL)))
+			return;
+		if (node->keyed == version.order)
+			w->violation = "a deployment gets a second key";
+		version.armed = false;
+		etcd_write(w, version);
+		node->keyed = node->order = version.order;
+		node->stage = RUNNING;
+		node->due = w->now + between(w, 0, 20 * S);
+	}
+	trace(w, s, "hands out a key", request->wait.revision);
+	node->key = request->wait.revision;
+	w->handed_at = w->now;
+	w->tally->keys++;
+}
+
+static void report_answer(struct world *w, struct node *node)
+{
+	const struct version version = etcd_read(w, node->report.node);
+
+	if (version.order == node->order && version.pending)
+		w->violation = "a report is answered before it is stored";
+	trace(w, node->reported_at, "answers a report", node->order);
+	list_del(&node->report.wait.link);
+	if (!node->unheard)
+		node->staged = node->order;
+	node->rebooted_at = w->now + REBOOT;
+	node->stage = IDLE;
+	node->due = w->now + between(w, 0, 3 * REBOOT);
+	w->tally->reports++;
+}
+
 static void wait_end(
 	struct world *w, struct server *s, const struct rounds_action *action, bool complete)
 {
 	struct rounds_wait *wait = action->wait;
+	const struct request *request;
 
 	if (wait->local) {
 		CONTAINER_OF(wait, struct question, wait)->state = complete ? CONFIRMED : FAILED;
 		return;
 	}
-	if (!complete && !broken(w, MUTATION_TIMEOUT) && !(w->former && s == w->servers))
-		return;
-	trace(w, s, "hands out a key", wait->revision);
-	CONTAINER_OF(wait, struct node, wait)->key = wait->revision;
-	w->handed_at = w->now;
-	w->tally->keys++;
+	request = CONTAINER_OF(wait, struct request, wait);
+	if (request->report && complete)
+		report_answer(w, &w->nodes[request->node]);
+	if (!request->report &&
+		(complete || broken(w, MUTATION_TIMEOUT) || (w->former && s == w->servers)))
+		key_hand_out(w, s, request);
 }
 
-/* The nodes that a question names; 0: it asks for everything. */
-static unsigned question_nodes(struct world *w, struct server *s, const struct rounds_member *m)
+/* Sets the nodes that the question names; 0: it asks for everything. */
+static void question_fill(struct server *s, struct question *q)
 {
 	struct rounds_wait *wait;
-	unsigned nodes = 0;
 
+	q->nodes = 0;
+	q->report = false;
 	list_foreach (wait, &s->rounds.waits, link) {
-		if (wait->local || wait->revision <= m->confirmed || wait->revision > m->asked)
+		const struct request *request;
+
+		if (!rounds_awaits(wait, q->member) || wait->revision > q->member->asked ||
+			!wait->narrow)
 			continue;
-		if (!wait->narrow)
-			return 0;
-		nodes |= 1U << (CONTAINER_OF(wait, struct node, wait) - w->nodes);
+		request = CONTAINER_OF(wait, struct request, wait);
+		q->nodes |= 1U << request->node;
+		q->report |= request->report;
 	}
-	return nodes;
+}
+
+/* barrier/servers_watch.c */
+static void poll_step(struct world *w, struct server *s, int member, bool serves)
+{
+	const struct server *other = &w->servers[member];
+	const int64_t owed = servers_owed(s->servers, (uint32_t)member);
+	const bool reached = agent_runs(w, other) && !suffers(w, s, NO_CHANNEL) &&
+			     !suffers(w, other, NO_CHANNEL);
+
+	if (!serves || (reached && agent_confirmed(other) >= owed) || broken(w, MUTATION_FORMER))
+		servers_confirm(s->servers, (uint32_t)member, owed);
 }
 
 static void barrier_step(struct world *w, struct server *s)
@@ -635,15 +815,29 @@ static void barrier_step(struct world *w, struct server *s)
 	struct rounds_action action;
 	enum rounds_step step;
 	const usec_t linger = broken(w, MUTATION_LINGER) ? 0 : permit_mute_time(NODES) + STEP;
+	const bool former = w->former && s == w->servers;
 	unsigned n = 0;
 
-	for (int i = 0; i < MEMBERS; i++) {
+	/* The other members of a large world ask nobody, and their lists would take most of the time. */
+	for (int i = 0; i < w->n && (!w->large || s < w->servers + 2); i++) {
+		const bool serves = s->active[i] || w->now < s->active_at[i] + linger;
+
 		question_step(w, s, &w->servers[i], &s->questions[i]);
-		if ((s->active[i] || w->now < s->active_at[i] + linger) && s != &w->servers[i])
+		poll_step(w, s, i, serves);
+		if (serves && s != &w->servers[i])
 			active[n++] = names[i];
 	}
 	rounds_set_members(&s->rounds, active, n);
 	detour_step(w, s);
+	/* Release 0.3.0 asks the others without waiting for its own confluent. */
+	for (int i = 1; former && i < w->n; i++) {
+		const struct rounds_wait *wait;
+
+		list_foreach (wait, &s->rounds.waits, link) {
+			if (!wait->local && wait->begun == w->now)
+				agent_asked(w, &w->servers[i], wait->revision, 0, ASKER_IMPATIENT);
+		}
+	}
 	s->rounds.narrow = agent_needed(s);
 	while ((step = rounds_next(&s->rounds, agent_confirmed(s), w->now, &action)) !=
 		ROUNDS_IDLE) {
@@ -656,70 +850,268 @@ static void barrier_step(struct world *w, struct server *s)
 		q = &s->questions[index_of(action.member)];
 		list_del(&q->wait.link);
 		q->member = action.member;
-		q->nodes = question_nodes(w, s, q->member);
+		question_fill(s, q);
 		q->state = step == ROUNDS_ASK ? SENT : CLOSED;
+		w->questions += step == ROUNDS_ASK;
 	}
 }
 
-/* The results of transactions arrive in any order. */
-static void node_begin_wait(struct world *w, struct node *node)
-{
-	struct server *s = TAKE(node->storing);
-	bool former = w->former && s == w->servers;
+/* ---- the nodes ---- */
 
-	node->wait.begun = w->now;
-	node->wait.narrow = !former;
+static void request_begin_wait(struct world *w, struct server *s, struct request *request)
+{
+	CLEANUP(bitset_done) struct bitset servers = BITSET_INIT;
+	const bool former = w->former && s == w->servers;
+	uint32_t member;
+	size_t n = 0;
+
+	request->wait.begun = w->now;
+	request->wait.narrow = !former;
+	request->wait.servers = NULL;
+	if (servers_of(s->servers, s->cache.db, node_names[request->node], &servers) &&
+		!broken(w, MUTATION_EVERYBODY))
+		request->wait.servers = request->servers;
+	bitset_foreach (member, &servers)
+		request->servers[n++] = names[member];
+	request->servers[n] = NULL;
 	if (!broken(w, MUTATION_REOPEN))
-		rounds_reopen(&s->rounds, node->wait.revision);
-	rounds_add(&s->rounds, &node->wait);
-	agent_asked(w, s, node->wait.revision, former ? 0 : 1U << (node - w->nodes), !former);
+		rounds_reopen(&s->rounds, &request->wait);
+	rounds_add(&s->rounds, &request->wait);
+	agent_asked(w, s, request->wait.revision, former ? 0 : 1U << request->node,
+		former ? ASKER_IMPATIENT : ASKER_SELF);
+	w->waits++;
+}
+
+static bool agent_can_write(const struct world *w, const struct server *s)
+{
+	return agent_runs(w, s) && s->registered && !suffers(w, s, NO_ETCD) &&
+	       !suffers(w, s, NO_WATCH);
+}
+
+static struct server *pick_server(struct world *w)
+{
+	return &w->servers[prng_below(&w->prng, w->large ? 2 : (uint64_t)w->n)];
 }
 
 /* An installer waits a second. The first node stands for a write of confluent, which waits as long as it takes. */
-static void node_step(struct world *w, struct node *node)
+static void key_request_step(struct world *w, struct request *request, bool asks)
 {
+	struct version version;
 	struct server *s;
 
-	if (node->storing && agent_runs(w, node->storing) && prng_below(&w->prng, 2))
-		node_begin_wait(w, node);
-	if (w->now < node->next)
+	/* The results of transactions arrive in any order. */
+	if (request->storing && agent_runs(w, request->storing) &&
+		(w->large || prng_below(&w->prng, 2)))
+		request_begin_wait(w, TAKE(request->storing), request);
+	if (w->now < request->next)
 		return;
-	node->storing = NULL;
-	if (list_linked(&node->wait.link)) {
-		list_del(&node->wait.link);
+	request->storing = NULL;
+	if (list_linked(&request->wait.link)) {
+		list_del(&request->wait.link);
 		w->tally->abandoned++;
-		node->next = w->now + between(w, 0, 4 * S);
+		if (w->large)
+			w->violation = "a fault of another rack delays a key";
+		request->next = w->now + between(w, 0, 4 * S);
 		return;
 	}
-	s = &w->servers[prng_below(&w->prng, MEMBERS)];
-	node->next = w->now + (node == w->nodes && w->now < CALM ? TTL + S : S);
-	if (!agent_runs(w, s) || !s->registered || suffers(w, s, NO_ETCD) ||
-		suffers(w, s, NO_WATCH))
+	s = pick_server(w);
+	request->next = w->now + (request->node == 0 && w->now < CALM ? TTL + S : S);
+	if (!asks || !agent_can_write(w, s))
 		return;
-	node->wait = (struct rounds_wait){.revision = ++w->revision};
-	node->storing = s;
+	version = etcd_read(w, request->node);
+	version.key = w->revision + 1;
+	request->wait = (struct rounds_wait){.revision = etcd_write(w, version)};
+	request->storing = s;
 	agent_talk_to_etcd(w, s);
+}
+
+static void nodedeploy(struct world *w, int node)
+{
+	struct version version = etcd_read(w, node);
+
+	version.armed = version.pending = true;
+	version.order = w->revision + 1;
+	etcd_write(w, version);
+}
+
+/* A boot takes long enough for a member to learn of the order, or to notice that it is cut off. */
+static void installer_search(struct world *w, struct node *node)
+{
+	const int number = node->report.node;
+
+	for (int i = 0; i < w->n; i++) {
+		const struct server *s = &w->servers[i];
+		const struct version known = confluent_read(w, s, number);
+
+		node->found[i] = s->confluent.served && is_candidate(&known, i) &&
+				 known.order == etcd_read(w, number).order;
+		if (node->found[i])
+			node->stage = ASKING;
+	}
+}
+
+/* bridge/commit.c, like the next two. */
+static void report_begin(struct world *w, struct node *node)
+{
+	struct server *s = pick_server(w);
+	const int number = node->report.node;
+
+	if (!node->found[s - w->servers] || s->confluent.state != FOLLOWING ||
+		!s->confluent.answers || !bridge_runs(w, s) ||
+		confluent_read(w, s, number).key != node->key)
+		return;
+	node->reported_at = s;
+	node->deployment = deployment_of(s->cache.db, cache_node(&s->cache, number));
+	node->stage = HELD;
+	node->unheard = false;
+	node->due = w->now + REPORT_ANSWER;
+}
+
+static void report_store(struct world *w, struct node *node)
+{
+	struct server *s = node->reported_at;
+	struct version version = etcd_read(w, node->report.node);
+	struct deployment present;
+
+	agent_talk_to_etcd(w, s);
+	present = deployment_of(s->cache.db, cache_node(&s->cache, version.node));
+	if (!deployment_continues(present, node->deployment) && !broken(w, MUTATION_FENCE)) {
+		if (version.order == node->order)
+			w->violation = "a report is dropped although nothing has changed";
+		node->stage = IDLE;
+		w->tally->dropped++;
+		return;
+	}
+	if (version.order != node->order)
+		w->violation = "a held report ends a later deployment";
+	version.pending = false;
+	node->report.wait = (struct rounds_wait){.revision = etcd_write(w, version)};
+	node->stage = STORED;
+	node->due = usec_max(node->due, w->now + 2 * S);
+	agent_talk_to_etcd(w, s);
+}
+
+static void report_hold(struct world *w, struct node *node)
+{
+	const struct server *s = node->reported_at;
+	const bool leased = w->now < s->allowed.until;
+
+	if (leased && bridge_runs(w, s) && agent_can_write(w, s)) {
+		report_store(w, node);
+	} else if (!leased &&
+		   (!allow_answering(&s->allowed, w->now) || broken(w, MUTATION_GIVE_UP))) {
+		if (w->now < s->must_keep + w->grace)
+			w->violation = "a report is given up before the grace has passed";
+		node->stage = IDLE;
+	} else if (w->now >= node->due && broken(w, MUTATION_EARLY)) {
+		report_answer(w, node);
+	} else if (prng_below(&w->prng, 10 * S / STEP) == 0) {
+		nodedeploy(w, node->report.node);
+	}
+}
+
+/* A member that is sick, and is not asked because of a second fault, has no reason to hurry. */
+static void report_confirm(struct world *w, struct node *node)
+{
+	struct server *s = node->reported_at;
+
+	node->unheard |= !agent_runs(w, s) || w->now <= s->faulty_at + STEP;
+	for (int i = 0; i < w->n; i++) {
+		const struct server *other = &w->servers[i];
+
+		node->unheard |= suffers(w, other, NO_CHANNEL) || suffers(w, other, AGENT_DOWN);
+	}
+	if (w->now >= node->due)
+		report_answer(w, node);
+	else if (agent_runs(w, s) && !list_linked(&node->report.wait.link))
+		request_begin_wait(w, s, &node->report);
+}
+
+static void installer_step(struct world *w, struct node *node)
+{
+	key_request_step(w, &node->key_request, node->stage == ASKING);
+	key_request_step(w, &node->rival, node->stage == ASKING);
+	if (node->stage == HELD) {
+		report_hold(w, node);
+	} else if (node->stage == STORED) {
+		report_confirm(w, node);
+	} else if (w->now < node->due) {
+		return;
+	} else if (node->stage == IDLE ||
+		   (node->stage == RUNNING && w->now >= node->due + REBOOT)) {
+		nodedeploy(w, node->report.node);
+		node->key = 0;
+		node->stage = BOOTING;
+		node->due = w->now + 2 * S;
+	} else if (node->stage == BOOTING) {
+		installer_search(w, node);
+	} else if (node->stage == RUNNING) {
+		report_begin(w, node);
+	}
+}
+
+/* The node that moves forgets the servers that it has found, as at its next search. */
+static void node_change_rack(struct world *w)
+{
+	struct version version = etcd_read(w, (int)prng_below(&w->prng, NODES));
+
+	/* A member whose watch stalls would miss a candidacy that begins and ends meanwhile. */
+	for (int i = 0; i < w->n; i++) {
+		if (w->servers[i].facts.cached < w->moved)
+			return;
+	}
+	version.rack = (int)prng_below(&w->prng, (uint64_t)w->n + 1) - 1;
+	w->moved = etcd_write(w, version);
+	memset(w->nodes[version.node].found, 0, sizeof(w->nodes[0].found));
+}
+
+static void nodes_step(struct world *w)
+{
+	if (w->racks && !w->large && w->now < CALM && prng_below(&w->prng, 5 * S / STEP) == 0)
+		node_change_rack(w);
+	for (int i = 0; i < INSTALLER && (w->crowd || w->now >= CALM); i++) {
+		if (!etcd_read(w, i).armed)
+			nodedeploy(w, i);
+		key_request_step(w, &w->nodes[i].key_request, true);
+	}
+	for (int i = INSTALLER; i < NODES && !w->former; i++)
+		installer_step(w, &w->nodes[i]);
 }
 
 /* ---- the world ---- */
 
+/* What a bridge does that is stopped in order. */
+static void bridge_silence_confluent(struct world *w, struct server *s)
+{
+	trace(w, s, "confluent is silenced", s->view);
+	s->confluent.served = 0;
+	s->confluent.answers = false;
+	s->deadline = s->deadline ? s->allowed.close_by : 0;
+	permit_silenced(&s->permit);
+}
+
 static void fault_begin(struct world *w, enum fault below, usec_t until)
 {
-	struct server *s = &w->servers[prng_below(&w->prng, MEMBERS)];
+	const int first = w->large ? 2 : 0;
+	struct server *s = w->servers + first + prng_below(&w->prng, (uint64_t)(w->n - first));
 	enum fault fault = (enum fault)prng_below(&w->prng, w->former ? NO_CHANNEL : below);
 
 	trace(w, s, faults[fault], until / MS);
+	if (fault == BRIDGE_DOWN && w->now > s->faulty_at + STEP && prng_below(&w->prng, 2))
+		bridge_silence_confluent(w, s);
 	s->until[fault] = until;
 	if (fault == SLOW)
 		s->confluent.latency =
 			between(w, 500 * MS, prng_below(&w->prng, 2) ? 3 * S : 20 * S);
+	if (fault == AGENT_PAUSED && prng_below(&w->prng, 2))
+		s->until[BRIDGE_PAUSED] = until;
 	if (fault == NO_JOIN)
 		s->confluent.state = MIN(s->confluent.state, JOINING);
 	if (fault == NO_ETCD && prng_below(&w->prng, 2))
 		s->until[NO_WATCH] = s->until[NO_CHANNEL] = usec_min(until + 2 * S, CALM);
-	if (fault != NO_ETCD || prng_below(&w->prng, 2))
+	if (fault != NO_ETCD || w->large || prng_below(&w->prng, 2))
 		return;
-	for (s = w->servers; s < w->servers + MEMBERS; s++) {
+	for (s = w->servers; s < w->servers + w->n; s++) {
 		trace(w, s, "shares the outage", until / MS);
 		s->until[NO_ETCD] = until;
 	}
@@ -735,6 +1127,8 @@ static void server_note_health(const struct world *w, struct server *s)
 		s->faulty_at = w->now;
 	else if (w->now >= s->faulty_at + 3 * S)
 		s->sound_at = w->now;
+	if (suffers(w, s, HANGS) || suffers(w, s, SLOW) || (c->call && c->due > w->now + 100 * MS))
+		s->slow_at = w->now;
 	/* A bridge that is away misses what the agent allows. */
 	if (!bridge_runs(w, s))
 		s->must_keep = -w->grace;
@@ -742,15 +1136,18 @@ static void server_note_health(const struct world *w, struct server *s)
 
 static void world_step(struct world *w)
 {
+	const bool started = !w->large || w->now >= STARTED;
+
 	if (w->now == CALM)
 		fault_begin(w, NO_ETCD, USEC_NEVER);
-	else if (w->now < CALM && prng_below(&w->prng, 8 * S / STEP) == 0)
+	else if (started && w->now < CALM &&
+		 prng_below(&w->prng, (w->large ? S / 2 : 8 * S) / STEP) == 0)
 		fault_begin(w, FAULTS,
 			usec_min(w->now + between(w, 0, prng_below(&w->prng, 3) ? 2 * TTL : 80 * S),
 				CALM));
-	for (int i = 0; i < NODES && w->armed; i++)
-		node_step(w, &w->nodes[i]);
-	for (struct server *s = w->servers; s < w->servers + MEMBERS; s++) {
+	if (started && w->armed)
+		nodes_step(w);
+	for (struct server *s = w->servers; s < w->servers + w->n; s++) {
 		if (s->registered && w->now >= s->expires) {
 			trace(w, s, "the lease ends", ++w->revision);
 			s->registered = 0;
@@ -772,6 +1169,31 @@ static void world_step(struct world *w)
 	}
 }
 
+/* Returns what the member's confluent would do wrong if the node came now, or NULL. */
+static const char *confluent_check(const struct world *w, int member, int number)
+{
+	const struct server *s = &w->servers[member];
+	const struct confluent *c = &s->confluent;
+	const struct node *node = &w->nodes[number];
+	const int64_t has = MAX(c->has, c->keys[number]);
+	struct version known;
+	bool serves, answers;
+
+	if (has >= MAX(node->key, node->report.wait.revision))
+		return NULL;
+	known = confluent_read(w, s, number);
+	/* The guard has its short deadline only if the member knows of a deployment. */
+	serves = c->served && is_candidate(&known, member) && (known.armed || known.pending);
+	answers = c->answers && node->found[member] && (!known.armed || broken(w, MUTATION_ARMED));
+	if (has < node->key && (serves || answers))
+		return "gives 401 for the key";
+	/* A slow confluent gets the report with its next call, and no order to be silent would be faster. */
+	if (serves && known.pending && known.order == node->staged && w->now >= node->rebooted_at &&
+		w->now >= s->slow_at + S)
+		return "repeats the installation";
+	return NULL;
+}
+
 static bool world_check(const struct world *w, char violation[RUNNER_VIOLATION_MAX])
 {
 	if (w->violation) {
@@ -779,16 +1201,19 @@ static bool world_check(const struct world *w, char violation[RUNNER_VIOLATION_M
 			w->violation);
 		return false;
 	}
-	for (int i = 0; i < MEMBERS * NODES; i++) {
-		const struct confluent *c = &w->servers[i / NODES].confluent;
-		int64_t has = MAX(c->has, c->keys[i % NODES]), key = w->nodes[i % NODES].key;
+	for (int i = 0; i < w->n * NODES; i++) {
+		const char *wrong = confluent_check(w, i / NODES, i % NODES);
 
-		if (!c->served || has >= key)
+		if (!wrong)
 			continue;
+		snprintf(violation, RUNNER_VIOLATION_MAX, "at %" PRId64 " ms: %s %s of %s",
+			w->now / MS, names[i / NODES], wrong, node_names[i % NODES]);
+		return false;
+	}
+	if (w->large && w->questions > w->waits) {
 		snprintf(violation, RUNNER_VIOLATION_MAX,
-			"at %" PRId64 " ms: %s serves with revision %" PRId64
-			", and gives 401 for the key of %" PRId64,
-			w->now / MS, names[i / NODES], has, key);
+			"%" PRIu64 " waits have taken %" PRIu64 " questions", w->waits,
+			w->questions);
 		return false;
 	}
 	if (w->now < SETTLED + RECOVERY)
@@ -798,27 +1223,68 @@ static bool world_check(const struct world *w, char violation[RUNNER_VIOLATION_M
 	return false;
 }
 
+static void world_begin(struct world *w)
+{
+	w->servers = xcalloc((size_t)w->n, sizeof(*w->servers));
+	for (int i = 0; i < w->n; i++) {
+		w->servers[i].cache.db = db_new(1);
+		rounds_init(&w->servers[i].rounds, TTL);
+		agent_restart(w, &w->servers[i]);
+	}
+	for (int i = 0; i < NODES; i++) {
+		struct node *node = &w->nodes[i];
+
+		node->key_request.node = node->rival.node = node->report.node = i;
+		node->report.report = true;
+		etcd_write(w, (struct version){.node = i, .rack = w->racks ? 1 : NO_RACK});
+	}
+}
+
+static bool world_is_over(const struct world *w)
+{
+	if (w->large)
+		return w->handed_at >= LARGE_END;
+	return (w->armed ? w->handed_at : w->now) >= SETTLED;
+}
+
+static void world_end(struct world *w)
+{
+	for (int i = 0; i < w->n; i++) {
+		rounds_done(&w->servers[i].rounds);
+		servers_free(w->servers[i].servers);
+		db_free(w->servers[i].cache.db);
+	}
+	free(w->servers);
+	free(w->log.versions);
+	if (!w->large)
+		return;
+	w->tally->large_waits += w->waits;
+	w->tally->large_questions += w->questions;
+}
+
 static bool run(const struct runner_world *options, char violation[RUNNER_VIOLATION_MAX], void *arg)
 {
+	const bool large = options->mode || options->seed % 128 == 3;
+	const uint64_t kind = large ? 3 : options->seed % 4;
 	struct world w = {.options = options,
 		.tally = arg,
 		.prng = {options->seed},
-		.former = options->seed % 4 == 0,
-		.armed = options->seed % 4 != 1,
+		.former = kind == 0,
+		.armed = kind != 1,
+		.racks = kind == 3,
+		.large = large,
+		.crowd = large || kind == 0 || options->seed % 8 < 4,
+		.n = large ? MEMBERS : 3,
 		.grace = (usec_t)(options->seed % 3) * 10 * S,
 		.now = S};
 	bool passed = true;
 
-	for (int i = 0; i < MEMBERS; i++) {
-		rounds_init(&w.servers[i].rounds, TTL);
-		agent_restart(&w, &w.servers[i]);
-	}
-	for (; passed && (w.armed ? w.handed_at : w.now) < SETTLED; w.now += STEP) {
+	world_begin(&w);
+	for (; passed && !world_is_over(&w); w.now += STEP) {
 		world_step(&w);
 		passed = world_check(&w, violation);
 	}
-	for (int i = 0; i < MEMBERS; i++)
-		rounds_done(&w.servers[i].rounds);
+	world_end(&w);
 	return passed;
 }
 
@@ -829,6 +1295,10 @@ static void print_totals(uint64_t worlds, const void *arg)
 	printf("%" PRIu64 " worlds, %" PRIu64 " keys handed out, %" PRIu64
 	       " attempts abandoned, %" PRIu64 " confluents ended\n",
 		worlds, tally->keys, tally->abandoned, tally->ended);
+	printf("%" PRIu64 " reports answered, %" PRIu64 " dropped\n", tally->reports,
+		tally->dropped);
+	printf("with %d members: %" PRIu64 " questions for %" PRIu64 " keys and reports\n", MEMBERS,
+		tally->large_questions, tally->large_waits);
 }
 
 int main(int argc, char **argv)
@@ -836,7 +1306,8 @@ int main(int argc, char **argv)
 	struct tally tally = {0};
 	const struct runner runner = {
 		.name = "sim_keys",
-		.mode_count = 1,
+		.modes = {NULL, "large"},
+		.mode_count = 2,
 		.seeds = 320,
 		.mutations = mutations,
 		.mutation_count = MUTATION_COUNT,
@@ -846,5 +1317,7 @@ int main(int argc, char **argv)
 		.arg = &tally,
 	};
 
+	for (int i = 0; i < MEMBERS; i++)
+		snprintf(names[i], sizeof(names[i]), "mgt%d", i + 1);
 	return runner_main(&runner, argc, argv);
 }

@@ -13,6 +13,7 @@
 #include "api/audit.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "bridge/message.h"
 #include "io/loop.h"
 #include "model/db.h"
 #include "plan/plan_effect.h"
@@ -290,6 +291,9 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 	request->write = NULL;
 	loop_doing(request->loop, request->doing);
 	resource_note_written(request, rc);
+	if (plan_is_superseded(plan))
+		api_request_reply(
+			request->req, json_new_object_with("superseded", json_new_bool(true)));
 	plan_outcome(plan, &outcome);
 	if (rc < 0)
 		/* the plan has a reason only if a part of it failed; else something other than the plan failed */
@@ -372,6 +376,15 @@ static void write_record(const struct resource_request *request, const struct db
 	trail_add(request->req, plan, &change);
 }
 
+static void write_note_report(const struct resource_request *request, struct plan *plan)
+{
+	const json *message = api_request_message(request->req);
+
+	if (audit_is_report(api_request_peer(request->req), message))
+		plan_set_deferrable(plan);
+	plan_set_deployment(plan, message_deployment(message));
+}
+
 void resource_change(struct resource_request *request)
 {
 	CLEANUP(resource_changes_done) struct resource_changes changes = {0};
@@ -397,9 +410,8 @@ void resource_change(struct resource_request *request)
 	rc = write_make_plan(request, db, argument, &changes, &plan, &err);
 	if (rc == 0)
 		write_record(request, db, argument, plan);
-	if (rc == 0 &&
-		audit_is_report(api_request_peer(request->req), api_request_message(request->req)))
-		plan_set_deferrable(plan);
+	if (rc == 0)
+		write_note_report(request, plan);
 	if (rc == 0 && write_is_exact(request))
 		plan_track(plan);
 	if (rc == -EAGAIN)

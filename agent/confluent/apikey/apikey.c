@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "api/database.h"
+#include "apikey/delays.h"
 #include "apikey/rules.h"
 #include "barrier/barrier.h"
 #include "base/list.h"
@@ -40,6 +41,7 @@
 #define TALK_TIMEOUT	 (10 * USEC_PER_SEC)
 #define CLOSE_TIMEOUT	 (5 * USEC_PER_SEC)
 #define RECHECK_DELAY	 (300 * USEC_PER_MSEC)
+#define LATE		 (900 * USEC_PER_MSEC)
 #define HOLD_BEGIN	 (950 * USEC_PER_MSEC)
 #define HOLD_END	 (2 * USEC_PER_SEC)
 #define ROLLBACK_RETRY	 USEC_PER_SEC
@@ -64,6 +66,8 @@ struct apikey_server {
 	size_t n_local;
 	usec_t local_expires;
 	struct log_limit refusals, rollbacks;
+	struct delays delays;
+	struct loop_timer *verdict;
 };
 
 struct conn {
@@ -75,6 +79,7 @@ struct conn {
 	struct loop_timer *timer;
 	usec_t deadline; /* of the talk, or of the rollback */
 	usec_t challenged;
+	bool counted; /* in the server's delays */
 	char *peer;
 	struct handshake handshake;
 	struct api_write *write;
@@ -117,6 +122,22 @@ static void conn_log(struct conn *c, struct log_limit *limit, const char *what, 
 
 	log_line(pass ? LOG_LEVEL_WARNING : LOG_LEVEL_DEBUG, "apikey", "%s at %s %s: %s%s",
 		text_printable(name, strlen(name), shown), c->peer, what, why, others);
+}
+
+/* Counts the attempt, once. Unless a late one waits for another member, this one is the cause. */
+static void conn_count(struct conn *c, bool late)
+{
+	struct apikey_server *s = c->server;
+	const char *member = c->wait ? barrier_late_member(s->config.barrier, c->wait) : NULL;
+
+	if (c->counted)
+		return;
+	c->counted = true;
+	if (!member)
+		member = s->config.rt->identity->name;
+	delays_add(&s->delays, late ? member : NULL, loop_now(s->config.rt->loop));
+	if (loop_timer_due(s->verdict) == USEC_NEVER)
+		loop_timer_after(s->verdict, USEC_PER_SEC);
 }
 
 static void conn_refuse(struct conn *c, const char *why)
@@ -184,6 +205,7 @@ static void conn_answer(struct conn *c)
 		conn_roll_back(c, "the peer closed the connection");
 		return;
 	}
+	conn_count(c, false);
 	(void)shutdown(c->fd, SHUT_WR);
 	c->state = CONN_ANSWERED;
 	loop_timer_after(c->timer, CLOSE_TIMEOUT);
@@ -198,6 +220,7 @@ static void conn_answer_disarmed(struct conn *c)
 	} else if (waited < HOLD_BEGIN || waited >= HOLD_END) {
 		conn_answer(c);
 	} else {
+		conn_count(c, true);
 		c->state = CONN_HOLD;
 		loop_timer_at(c->timer, c->challenged + HOLD_END);
 	}
@@ -260,8 +283,9 @@ static void conn_on_barrier(bool complete, void *arg)
 	if (complete)
 		conn_decide(c);
 	else
-		conn_refuse(c, "the key did not reach confluent on every member in time; the node "
-			       "stays armed");
+		conn_refuse(c,
+			"the key did not reach confluent on all of its servers in time; the node "
+			"stays armed");
 }
 
 /* The loser of a race does not try again: it would replace the key of the winner. */
@@ -286,7 +310,8 @@ static void conn_store(struct conn *c, const struct db *db, uint32_t node)
 	const struct plan_apikey change = {.hash = c->handshake.hash};
 
 	c->state = CONN_STORING;
-	loop_timer_at(c->timer, USEC_NEVER); /* the writer and the barrier have deadlines */
+	/* The writer and the barrier have deadlines, so this only counts the attempt as late. */
+	loop_timer_after(c->timer, LATE);
 	conn_write(c, plan_new_apikey(db, node, &change), conn_on_stored);
 }
 
@@ -343,9 +368,12 @@ static void conn_decide(struct conn *c)
 	enum rules_verdict verdict = RULES_REFUSE;
 	struct rules_result result = {0};
 	struct rules_facts facts = {0};
+	const int rc = conn_facts(c, &facts, &result.why);
 
-	if (conn_facts(c, &facts, &result.why) == 0)
+	if (rc == 0)
 		verdict = rules_decide(&c->handshake, &facts, &result);
+	else if (rc != -ENOTCONN && (complete || c->state == CONN_RECHECK))
+		conn_count(c, true);
 	if (verdict == RULES_GRANT && c->state == CONN_BARRIER) {
 		conn_disarm(c, facts.db, &result);
 	} else if (verdict == RULES_GRANT && complete) {
@@ -383,7 +411,8 @@ static void conn_lose(struct conn *c, const char *why, bool reset)
 			conn_free(c);
 		break;
 	case CONN_BARRIER:
-		conn_refuse(c, "it disconnected before the key reached confluent on every member");
+		conn_refuse(c,
+			"it disconnected before the key reached confluent on all of its servers");
 		break;
 	case CONN_DISARMING:
 		loop_io_free(TAKE(c->io));
@@ -423,6 +452,8 @@ static void conn_on_timer(void *arg)
 
 	if (c->state == CONN_RECHECK)
 		conn_decide(c);
+	else if (c->state == CONN_STORING || c->state == CONN_BARRIER || c->state == CONN_DISARMING)
+		conn_count(c, true);
 	else if (c->state == CONN_HOLD)
 		conn_answer_disarmed(c);
 	else if (c->state == CONN_ROLLBACK)
@@ -471,6 +502,16 @@ void apikey_server_accept(struct apikey_server *server, int fd)
 		conn_free(c);
 }
 
+static void server_on_verdict(void *arg)
+{
+	struct apikey_server *s = arg;
+	CLEANUP(freep) char *members = delays_members(&s->delays, loop_now(s->config.rt->loop));
+
+	s->config.delayed(members, s->config.arg);
+	if (members)
+		loop_timer_after(s->verdict, USEC_PER_SEC);
+}
+
 /* ---- life ---- */
 
 struct apikey_server *apikey_server_new(const struct apikey_config *config)
@@ -479,6 +520,7 @@ struct apikey_server *apikey_server_new(const struct apikey_config *config)
 
 	s->config = *config;
 	list_init(&s->conns);
+	s->verdict = loop_timer_new(config->rt->loop, "delays of API keys", server_on_verdict, s);
 	return s;
 }
 
@@ -494,6 +536,9 @@ void apikey_server_free(struct apikey_server *server)
 			log_disarmed(c->handshake.name, "this member is stopping");
 		conn_free(c);
 	}
+	server->config.delayed(NULL, server->config.arg);
+	loop_timer_free(server->verdict);
+	delays_done(&server->delays);
 	free(server->local);
 	free(server);
 }

@@ -1,7 +1,7 @@
 /*
  * struct apikey_server: serves nodes that register their API key at member.port (apikey/handshake.h), in confluent's place.
  *
- * If the node may have a key (apikey/rules.h), a transaction stores its hash. When the confluents of all active members
+ * If the node may have a key (apikey/rules.h), a transaction stores its hash. When the confluents of its servers
  * have it (barrier/barrier.h), and the node still waits and may still have a key, a second one disarms the node, unless
  * the hash was replaced; the answer follows. So of several requests at a time, the last one that has stored its
  * hash wins. A member without quorum, or whose copy is not current, refuses.
@@ -29,6 +29,8 @@ struct apikey_config {
 	struct barrier *barrier;
 	/* Why this member may not write now; NULL: it may. */
 	const char *(*obstacle)(void *arg);
+	/* Called each second after attempts, with the result of delays_members() (apikey/delays.h). */
+	void (*delayed)(const char *members, void *arg);
 	void *arg;
 };
 

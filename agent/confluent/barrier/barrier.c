@@ -35,6 +35,7 @@ struct barrier {
 struct barrier_wait {
 	struct rounds_wait wait;
 	json *needs;
+	bool report;
 	barrier_done_fn *done;
 	void *arg;
 };
@@ -73,7 +74,7 @@ static json *question_needs(const struct barrier *b, struct rounds_member *membe
 	list_foreach (w, &b->rounds.waits, wait.link) {
 		int64_t revision = w->wait.revision;
 
-		if (w->wait.local || revision <= member->confirmed || revision > member->asked)
+		if (!rounds_awaits(&w->wait, member) || revision > member->asked)
 			continue;
 		json_foreach (need, w->needs)
 			size += strlen(json_text(need)) + strlen("\"\",");
@@ -90,6 +91,17 @@ static json *question_needs(const struct barrier *b, struct rounds_member *membe
 	return json_first(needs) ? TAKE(needs) : NULL;
 }
 
+static bool question_has_report(const struct barrier *b, const struct rounds_member *member)
+{
+	const struct barrier_wait *w;
+
+	list_foreach (w, &b->rounds.waits, wait.link) {
+		if (w->report && rounds_awaits(&w->wait, member))
+			return true;
+	}
+	return false;
+}
+
 static void question_ask(struct barrier *b, struct rounds_member *member)
 {
 	CLEANUP(json_freep) json *subject = json_new_object();
@@ -99,9 +111,14 @@ static void question_ask(struct barrier *b, struct rounds_member *member)
 
 	*q = (struct question){.barrier = b, .member = member};
 	member->question = q;
-	json_set_str(subject, "service", b->config.pacing ? SERVICE_PACE : SERVICE_BARRIER);
+	json_set_str(subject, "service",
+		b->config.kind == BARRIER_PACE ? SERVICE_PACE : SERVICE_BARRIER);
 	json_set_i64(subject, "revision", member->asked);
 	json_set_bool(subject, "patient", true);
+	if (b->config.kind == BARRIER_POLL)
+		json_set_bool(subject, "poll", true);
+	if (question_has_report(b, member))
+		json_set_bool(subject, "report", true);
 	if (needs)
 		json_set(subject, "needs", needs);
 	rc = channel_ask(&q->stream, b->config.channel, member->name, subject, LINK_WINDOW,
@@ -137,6 +154,7 @@ static void detour_on_key(const struct store_kv *kv, void *arg)
 			revision < kv->mod_revision) {
 			m->whole = revision;
 			m->confirmed = MAX(m->confirmed, revision);
+			b->config.confirmed(m->name, revision, b->config.arg);
 		}
 	}
 	if (json_i64(json_get(record, "asks"), member_name(b->config.member), &revision, NULL) <
@@ -144,7 +162,7 @@ static void detour_on_key(const struct store_kv *kv, void *arg)
 		revision <= b->heard || revision >= kv->mod_revision)
 		return;
 	b->heard = revision;
-	b->config.asked(revision, NULL, true, b->config.arg);
+	b->config.asked(revision, NULL, ASKER_PATIENT, b->config.arg);
 }
 
 static void detour_write(struct barrier *b, int64_t applied)
@@ -193,7 +211,7 @@ static void barrier_log_timeout(struct barrier *b, const struct rounds_action *a
 	char duration[NUM_DURATION_MAX];
 	unsigned left_out;
 
-	if (action->wait->local || b->config.pacing ||
+	if (action->wait->local || b->config.kind != BARRIER_NODES ||
 		!log_limit_pass(&b->timeouts, loop_now(b->config.loop), &left_out))
 		return;
 	log_warning("bridge",
@@ -238,7 +256,7 @@ void barrier_changed(struct barrier *barrier)
 }
 
 static struct barrier_wait *barrier_add(struct barrier *barrier, int64_t revision,
-	const json *needs, bool patient, barrier_done_fn *done, void *arg)
+	const json *needs, barrier_done_fn *done, void *arg)
 {
 	const struct barrier_config *config = &barrier->config;
 	struct barrier_wait *wait = xcalloc(1, sizeof(*wait));
@@ -250,16 +268,32 @@ static struct barrier_wait *barrier_add(struct barrier *barrier, int64_t revisio
 	wait->wait.begun = loop_now(config->loop);
 	rounds_add(&barrier->rounds, &wait->wait);
 	barrier_changed(barrier);
-	if (config->asked)
-		config->asked(revision, needs, patient, config->arg);
 	return wait;
 }
 
 struct barrier_wait *barrier_wait(struct barrier *barrier, int64_t revision, const json *needs,
 	barrier_done_fn *done, void *arg)
 {
-	rounds_reopen(&barrier->rounds, revision);
-	return barrier_add(barrier, revision, needs, true, done, arg);
+	const struct barrier_config *config = &barrier->config;
+	struct barrier_wait *wait = barrier_add(barrier, revision, needs, done, arg);
+
+	if (needs && config->servers)
+		wait->wait.servers = config->servers(needs, config->arg);
+	rounds_reopen(&barrier->rounds, &wait->wait);
+	if (config->asked)
+		config->asked(revision, needs, ASKER_SELF, config->arg);
+	return wait;
+}
+
+struct barrier_wait *barrier_wait_for_member(struct barrier *barrier, int64_t revision,
+	const char *member, barrier_done_fn *done, void *arg)
+{
+	struct barrier_wait *wait = barrier_add(barrier, revision, NULL, done, arg);
+
+	wait->wait.servers = xcalloc(2, sizeof(*wait->wait.servers));
+	wait->wait.servers[0] = member;
+	rounds_reopen(&barrier->rounds, &wait->wait);
+	return wait;
 }
 
 struct barrier_wait *barrier_wait_for_node(struct barrier *barrier, int64_t revision,
@@ -271,11 +305,24 @@ struct barrier_wait *barrier_wait_for_node(struct barrier *barrier, int64_t revi
 	return barrier_wait(barrier, revision, needs, done, arg);
 }
 
+void barrier_mark_report(struct barrier_wait *wait)
+{
+	wait->report = true;
+}
+
+const char *barrier_late_member(struct barrier *barrier, const struct barrier_wait *wait)
+{
+	const struct rounds_member *member = rounds_late(&barrier->rounds, &wait->wait);
+
+	return member ? member->name : NULL;
+}
+
 void barrier_forget(struct barrier_wait *wait)
 {
 	if (!wait)
 		return;
 	list_del(&wait->wait.link);
+	free(wait->wait.servers);
 	json_free(wait->needs);
 	free(wait);
 }
@@ -292,6 +339,13 @@ static void answer_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 	barrier_forget(arg);
 }
 
+static enum asker answer_asker(const json *subject)
+{
+	if (!json_get(subject, "patient"))
+		return ASKER_IMPATIENT;
+	return json_get(subject, "report") ? ASKER_REPORT : ASKER_PATIENT;
+}
+
 int barrier_accept(
 	struct barrier *barrier, struct link_stream *stream, const json *subject, struct err *err)
 {
@@ -303,9 +357,12 @@ int barrier_accept(
 
 	if (rc < 0)
 		return rc;
-	wait = barrier_add(barrier, revision, json_is_array(needs) ? needs : NULL,
-		json_get(subject, "patient"), answer_on_done, stream);
+	wait = barrier_add(
+		barrier, revision, json_is_array(needs) ? needs : NULL, answer_on_done, stream);
 	wait->wait.local = true;
+	if (barrier->config.asked && !json_get(subject, "poll"))
+		barrier->config.asked(
+			revision, wait->needs, answer_asker(subject), barrier->config.arg);
 	link_stream_take(stream, &ops, wait);
 	return 0;
 }

@@ -1,13 +1,14 @@
 /*
- * struct barrier: waits until the confluents of all active members have a revision of etcd. The next step of a node may
- * go to any member, so a write that this step depends on is answered only then.
+ * struct barrier: waits until confluents have a revision of etcd. The next step of a node may go to any of its servers
+ * (barrier/servers.h), so a write that this step depends on is answered only when their confluents have it.
  *
  * A question is a stream of the channel without any bytes, which the other member finishes when its confluent has the
  * revision:
  *
  *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}
  *
- * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision.
+ * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision. "report":true stands
+ * for ASKER_REPORT, and "poll":true says that no node waits.
  *
  * A member that can't be reached is asked again while it is active, and answers through etcd (barrier/MEMBER). One whose
  * release lacks the service has no confluent that follows it, and counts as done. A member whose confluent is slow or hangs
@@ -19,6 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "barrier/asker.h"
 #include "base/err.h"
 #include "base/usec.h"
 #include "wire/json.h"
@@ -30,21 +32,30 @@ struct link_stream;
 struct loop;
 struct member;
 
+enum barrier_kind {
+	BARRIER_NODES, /* nodes wait for it, so its timeouts are logged */
+	BARRIER_POLL,  /* the same question, without consequences for the other member */
+	BARRIER_PACE,  /* it slows writers down, by another service */
+};
+
 struct barrier_config {
 	struct loop *loop;
 	struct channel *channel; /* must outlive the barrier */
 	struct member *member;	 /* likewise; NULL: nothing goes through etcd */
-	bool pacing;	/* it slows writers down: another service, and its timeouts are no error */
+	enum barrier_kind kind;
 	usec_t timeout; /* member.ttl */
 	/* Stores the names of the other members that may be serving nodes, at most max, and returns their number. */
 	unsigned (*members)(const char **ret, unsigned max, void *arg);
+	/* Returns those of them that need these entries, as rounds_wait.servers; the barrier frees the array. May be NULL. */
+	const char **(*servers)(const json *needs, void *arg);
+	/* A member has confirmed a whole revision through etcd. Needed with `member`. */
+	void (*confirmed)(const char *member, int64_t revision, void *arg);
 	/* The revision that this server's confluent has. NULL, or INT64_MAX: there is nothing to wait for. */
 	int64_t (*applied)(void *arg);
 	/* The revision up to which it has what `asked` has named. May be NULL. */
 	int64_t (*needed)(void *arg);
-	/* Somebody, here or on another member, begins to wait for this revision. patient false: release 0.3.0, which goes on
-	 * after `timeout` without an answer. May be NULL. */
-	void (*asked)(int64_t revision, const json *needs, bool patient, void *arg);
+	/* Somebody begins to wait for this revision. May be NULL. */
+	void (*asked)(int64_t revision, const json *needs, enum asker asker, void *arg);
 	void *arg;
 };
 
@@ -63,6 +74,13 @@ struct barrier_wait *barrier_wait(struct barrier *barrier, int64_t revision, con
 	barrier_done_fn *done, void *arg);
 struct barrier_wait *barrier_wait_for_node(struct barrier *barrier, int64_t revision,
 	const char *node, barrier_done_fn *done, void *arg);
+/* Waits for this member alone, whose name must outlive the wait. */
+struct barrier_wait *barrier_wait_for_member(struct barrier *barrier, int64_t revision,
+	const char *member, barrier_done_fn *done, void *arg);
+/* The wait is for a node's report. Call it at once. */
+void barrier_mark_report(struct barrier_wait *wait);
+/* The name of a member that keeps the wait from ending, valid in this turn of the loop; NULL: this one does. */
+const char *barrier_late_member(struct barrier *barrier, const struct barrier_wait *wait);
 /* done is not called any more. NULL is fine. */
 void barrier_forget(struct barrier_wait *wait);
 /* Call it when the result of `applied` or `members` may have changed. NULL is fine. */

@@ -28,15 +28,30 @@ void rounds_add(struct rounds *r, struct rounds_wait *wait)
 	list_add_tail(&r->waits, &wait->link);
 }
 
-void rounds_reopen(struct rounds *r, int64_t revision)
+static bool wait_has_server(const struct rounds_wait *wait, const struct rounds_member *member)
+{
+	const char *const *name = wait->servers;
+
+	while (name && *name && !text_eq(*name, member->name))
+		name++;
+	return !name || *name;
+}
+
+bool rounds_awaits(const struct rounds_wait *wait, const struct rounds_member *member)
+{
+	return !wait->local && member->active && member->confirmed < wait->revision &&
+	       wait_has_server(wait, member);
+}
+
+void rounds_reopen(struct rounds *r, const struct rounds_wait *wait)
 {
 	struct rounds_member *m;
 
 	list_foreach (m, &r->members, link) {
-		if (revision <= MAX(m->whole, 1))
+		if (wait->revision <= MAX(m->whole, 1) || !wait_has_server(wait, m))
 			continue;
-		m->confirmed = MIN(m->confirmed, revision - 1);
-		m->asked = MIN(m->asked, revision - 1);
+		m->confirmed = MIN(m->confirmed, wait->revision - 1);
+		m->asked = MIN(m->asked, wait->revision - 1);
 	}
 }
 
@@ -84,30 +99,44 @@ void rounds_answered(struct rounds_member *member, bool confirmed, usec_t now)
 	member->asked = 0;
 }
 
-/* Returns an active member that has not confirmed the revision, or NULL. */
-static struct rounds_member *rounds_late(struct rounds *r, int64_t revision)
+struct rounds_member *rounds_late(struct rounds *r, const struct rounds_wait *wait)
 {
 	struct rounds_member *m;
 
 	list_foreach (m, &r->members, link) {
-		if (m->active && m->confirmed < revision)
+		if (wait->has_here && rounds_awaits(wait, m))
 			return m;
 	}
 	return NULL;
 }
 
+/* Raises `wanted` of the members that the wait needs. False: it needs none. */
+static bool rounds_want(struct rounds *r, const struct rounds_wait *wait)
+{
+	struct rounds_member *m;
+	bool any = false;
+
+	list_foreach (m, &r->members, link) {
+		if (!rounds_awaits(wait, m))
+			continue;
+		m->wanted = MAX(m->wanted, wait->revision);
+		any = true;
+	}
+	return any;
+}
+
 static enum rounds_step rounds_next_question(
-	struct rounds *r, int64_t highest, usec_t now, struct rounds_action *ret)
+	struct rounds *r, usec_t now, struct rounds_action *ret)
 {
 	struct rounds_member *m;
 
 	list_foreach (m, &r->members, link) {
-		bool needed = m->active && (m->owed || m->confirmed < highest);
+		bool needed = m->active && (m->owed || m->wanted);
 
 		if (m->owed && now < m->owed_since + ROUNDS_DETOUR)
 			ret->wake = usec_min(ret->wake, m->owed_since + ROUNDS_DETOUR);
-		else if (m->owed && m->confirmed < highest)
-			m->detour = highest;
+		else if (m->owed && m->wanted)
+			m->detour = m->wanted;
 		if (needed == (m->asked != 0))
 			continue;
 		if (needed && now < m->retry_at) {
@@ -117,7 +146,7 @@ static enum rounds_step rounds_next_question(
 		ret->member = m;
 		if (!m->owed)
 			m->owed_since = now;
-		m->asked = m->owed = needed ? MAX(highest, m->owed) : 0;
+		m->asked = m->owed = needed ? MAX(m->wanted, m->owed) : 0;
 		return needed ? ROUNDS_ASK : ROUNDS_CANCEL;
 	}
 	return ROUNDS_IDLE;
@@ -127,24 +156,24 @@ enum rounds_step rounds_next(
 	struct rounds *r, int64_t applied, usec_t now, struct rounds_action *ret)
 {
 	struct rounds_wait *wait;
-	int64_t highest = 0;
+	struct rounds_member *m;
 
 	*ret = (struct rounds_action){.wake = USEC_NEVER};
+	list_foreach (m, &r->members, link)
+		m->wanted = 0;
 	list_foreach (wait, &r->waits, link) {
-		struct rounds_member *late = wait->local ? NULL : rounds_late(r, wait->revision);
-		bool complete =
-			!late && MAX(applied, wait->narrow ? r->narrow : 0) >= wait->revision;
-		usec_t until = usec_add(wait->begun, r->timeout);
+		const usec_t until = usec_add(wait->begun, r->timeout);
+		bool complete;
 
+		wait->has_here = MAX(applied, wait->narrow ? r->narrow : 0) >= wait->revision;
+		complete = wait->has_here && !rounds_want(r, wait);
 		if (complete || now >= until) {
 			list_del(&wait->link);
 			ret->wait = wait;
-			ret->member = late;
+			ret->member = rounds_late(r, wait);
 			return complete ? ROUNDS_COMPLETE : ROUNDS_TIMEOUT;
 		}
-		if (late)
-			highest = MAX(highest, wait->revision);
 		ret->wake = usec_min(ret->wake, until);
 	}
-	return rounds_next_question(r, highest, now, ret);
+	return rounds_next_question(r, now, ret);
 }

@@ -8,6 +8,7 @@
 #include "accounts/accounts.h"
 #include "api/database.h"
 #include "barrier/barrier.h"
+#include "barrier/servers_watch.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -20,6 +21,7 @@
 #include "database/database.h"
 #include "follow/failsafe.h"
 #include "follow/hello.h"
+#include "follow/incidents.h"
 #include "follow/master_key.h"
 #include "follow/overlap.h"
 #include "follow/permit.h"
@@ -87,7 +89,8 @@ struct follow {
 #define RETRY	  (100 * USEC_PER_MSEC)
 /* A bridge that has been silent this long counts as unreachable. */
 #define BRIDGE_SILENCE (3 * USEC_PER_SEC)
-/* Then it is killed, so that its successor is there before confluent would have to be (PERMIT_HANG). */
+/* Then it is killed, so that its successor is there before confluent would have to be (PERMIT_HANG). While a
+ * report waits, that is due sooner (PERMIT_REPORT). */
 #define BRIDGE_HANG  (15 * USEC_PER_SEC)
 #define SYNC_TIMEOUT (30 * USEC_PER_SEC)
 
@@ -96,7 +99,7 @@ struct sync {
 	struct follow *follow;
 	int64_t id, revision, ticket;
 	json *needs; /* NULL: everything */
-	bool everywhere;
+	bool everywhere, report;
 	usec_t expires; /* the bridge has given up by then */
 	struct barrier_wait *wait;
 };
@@ -424,6 +427,7 @@ static void follow_on_sync(struct follow *f, const json *message)
 	s->expires = loop_now(f->supply.loop) + SYNC_TIMEOUT;
 	list_add_tail(&f->syncs, &s->link);
 	s->everywhere = message_flag(message, "everywhere");
+	s->report = message_flag(message, "report");
 	if (json_at(message, "needs"))
 		s->needs = json_clone(json_at(message, "needs"));
 }
@@ -440,11 +444,13 @@ static void follow_start_syncs(struct follow *f, const struct db *db)
 			s->revision = db_revision(db);
 		if (s->needs && !s->ticket)
 			s->ticket = view_await(f->view, s->needs);
-		if (s->everywhere)
-			s->wait = barrier_wait(
-				f->config.barrier, s->revision, s->needs, sync_on_done, s);
-		else
+		if (!s->everywhere) {
 			sync_on_done(true, s);
+			continue;
+		}
+		s->wait = barrier_wait(f->config.barrier, s->revision, s->needs, sync_on_done, s);
+		if (s->report)
+			barrier_mark_report(s->wait);
 	}
 }
 
@@ -508,6 +514,8 @@ static void follow_on_status(struct follow *f, const json *message)
 
 	bridge_status_decode(&f->facts.bridge, message);
 	f->facts.bridge_silence = 0;
+	if (f->facts.bridge.silenced)
+		permit_silenced(&f->permit);
 	if (follow_is(f, before))
 		return;
 	f->since = loop_now(f->supply.loop);
@@ -533,6 +541,9 @@ static void follow_on_readable(struct buf *received, void *arg)
 			follow_on_sync(f, message);
 		if (text_eq(message_text(message, "op"), "status"))
 			follow_on_status(f, message);
+		if (text_eq(message_text(message, "op"), "lost"))
+			incidents_add_lost(f->config.incidents, json_get(message, "nodes"),
+				message_text(message, "reason"));
 	} while (rc > 0);
 	if (rc < 0)
 		follow_unlink(f);
@@ -549,7 +560,7 @@ static void follow_on_drained(void *arg)
 static void follow_link(struct follow *f, usec_t now)
 {
 	static const struct stream_limits limits = {
-		.receive = (size_t)1 << 20, .send = (size_t)1 << 30};
+		.receive = MESSAGE_MAX, .send = (size_t)1 << 30};
 	static const struct stream_ops ops = {.readable = follow_on_readable,
 		.drained = follow_on_drained,
 		.closed = follow_on_closed};
@@ -719,6 +730,7 @@ static void follow_gather(struct follow *f, usec_t now)
 	facts->paused = orders_pause(f->config.orders);
 	facts->safe_at = facts->paused ? f->ticked_at : facts->shared_at;
 	facts->needed = follow_needed(f);
+	facts->deploying = servers_watch_is_deploying(f->config.servers);
 	if (guard_trouble(f->config.guard))
 		facts->guard = PERMIT_GUARD_LOST;
 	else if (guard_permits_consoles(f->config.guard))
@@ -786,7 +798,7 @@ bool follow_may_still_serve(const struct follow *f, const struct roster_member *
 
 bool follow_bridge_is_outdated(const struct follow *f)
 {
-	return !follow_is(f, BRIDGE_UNREACHABLE) && !f->facts.bridge.knows_grace;
+	return !follow_is(f, BRIDGE_UNREACHABLE) && !f->facts.bridge.holds_reports;
 }
 
 /* ---- each second ---- */
@@ -799,13 +811,13 @@ bool follow_bridge_is_outdated(const struct follow *f)
 static void follow_watch_bridge(struct follow *f, usec_t now)
 {
 	const usec_t silence = f->facts.bridge_silence;
+	const usec_t hang = f->permit.reports.since ? BRIDGE_SILENCE : BRIDGE_HANG;
 
 	f->facts.bridge_silence += TICK;
 	if (!follow_is(f, BRIDGE_UNREACHABLE)) {
 		if (silence >= (follow_is(f, BRIDGE_FOLLOWING) ? BRIDGE_SILENCE : BRIDGE_HANG))
 			follow_unlink(f);
-	} else if (*f->config.bridge_pid > 0 && silence >= BRIDGE_HANG &&
-		   now >= f->linked_at + BRIDGE_HANG / 2) {
+	} else if (*f->config.bridge_pid > 0 && silence >= hang && now >= f->linked_at + hang / 2) {
 		log_warning("hardware",
 			"the bridge is not responding and will be killed; confluent keeps running");
 		(void)kill(*f->config.bridge_pid, SIGKILL);
@@ -832,6 +844,7 @@ static void follow_tick(struct follow *f, usec_t now)
 	if (now >= f->ticked_at + STANDSTILL)
 		f->facts.awake_since = now;
 	f->ticked_at = now;
+	f->facts.files_hang = f->facts.bridge.silent && f->config.files_hang(f->config.arg);
 	follow_watch_bridge(f, now);
 	if (f->permit.sm.state == PERMIT_GRACE || f->permit.sm.state == PERMIT_HOLDING)
 		failsafe_poll(f->failsafe, f->facts.cached, now);
@@ -892,12 +905,13 @@ int64_t follow_needed(const struct follow *f)
 	return revision;
 }
 
-void follow_asked(struct follow *f, int64_t revision, const json *needs, bool patient)
+void follow_asked(struct follow *f, int64_t revision, const json *needs, enum asker asker)
 {
 	usec_t now = loop_now(f->supply.loop);
 
 	/* confluent may lose its leader before the question is answered, and release 0.3.0 would not ask again in time */
-	if (revision <= follow_applied(f) && patient && f->permit.sm.state != PERMIT_ORPHANED)
+	if (revision <= follow_applied(f) && asker != ASKER_IMPATIENT &&
+		f->permit.sm.state != PERMIT_ORPHANED)
 		return;
 	if (needs) {
 		struct demand *d = xcalloc(1, sizeof(*d));
@@ -907,7 +921,7 @@ void follow_asked(struct follow *f, int64_t revision, const json *needs, bool pa
 			.expires = now + 2 * f->facts.ttl};
 		list_add_tail(&f->demands, &d->link);
 	}
-	permit_asked(&f->permit, revision, patient, now);
+	permit_asked(&f->permit, revision, asker, now);
 	loop_defer_schedule(f->work);
 }
 

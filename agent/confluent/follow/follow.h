@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "barrier/asker.h"
 #include "hardware/supply.h"
 #include "identity/runtime.h"
 #include "wire/json.h"
@@ -19,10 +20,12 @@ struct database;
 struct follow;
 struct guard_client;
 struct history;
+struct incidents;
 struct keyring;
 struct member;
 struct orders;
 struct roster_member;
+struct servers_watch;
 
 struct follow_config {
 	const struct runtime *rt;
@@ -35,7 +38,11 @@ struct follow_config {
 	struct guard_client *guard;
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
-	struct barrier *barrier, *pace; /* used from the loop only, so they may be freed first */
+	/* These four are used from the loop only, so they may be freed first. */
+	struct barrier *barrier, *pace;
+	struct servers_watch *servers;
+	struct incidents *incidents;
+	bool (*files_hang)(void *arg); /* see struct permit_facts */
 	/* Confluent has begun, or ceased, to get changes later than member.ttl. */
 	void (*behind)(bool behind, void *arg);
 	void *arg;
@@ -47,12 +54,12 @@ struct supply follow_supply(const struct supply_config *supply, void *arg);
 /* For barrier_config.applied, .needed and .asked. */
 int64_t follow_applied(const struct follow *follow);
 int64_t follow_needed(const struct follow *follow);
-void follow_asked(struct follow *follow, int64_t revision, const json *needs, bool patient);
+void follow_asked(struct follow *follow, int64_t revision, const json *needs, enum asker asker);
 /* The revision that confluent has; INT64_MAX unless it follows, since a load brings it up to date at once. */
 int64_t follow_progress(const struct follow *follow);
 /* The state of follow/permit.h, for `show -v`. */
 void follow_permit_info(const struct follow *follow, struct sm_info *ret);
-/* True: the running bridge is of a release before 0.5.0. */
+/* True: the running bridge is of a release before 0.6.0. */
 bool follow_bridge_is_outdated(const struct follow *follow);
 /* True: the member has dropped out so recently that its confluent may not have stopped serving nodes yet. */
 bool follow_may_still_serve(const struct follow *follow, const struct roster_member *member);

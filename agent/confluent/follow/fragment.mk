@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/failsafe.c %D%/failsafe.h \
 	%D%/follow.c %D%/follow.h \
 	%D%/hello.c %D%/hello.h \
+	%D%/incidents.c %D%/incidents.h \
 	%D%/master_key.c %D%/master_key.h \
 	%D%/overlap.c %D%/overlap.h \
 	%D%/permit.c %D%/permit.h \

@@ -33,7 +33,8 @@ static const struct sm_state states[] = {
 			{WHY_SLOW, PERMIT_RESTING}, {WHY_LAPSED, PERMIT_GRACE},
 			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_SERVING] = {"serving",
-		"Consoles are open. Only in this state does confluent serve booting nodes.",
+		"Consoles are open. Only in this state does confluent make boot offers, and answer "
+		"searches and armed nodes.",
 		{{WHY_BEHIND, PERMIT_BEHIND}, {WHY_SLOW, PERMIT_RESTING},
 			{WHY_LAPSED, PERMIT_GRACE}, {WHY_ORPHAN, PERMIT_ORPHANED},
 			{WHY_RETIRED, PERMIT_RETIRED}}},
@@ -46,7 +47,8 @@ static const struct sm_state states[] = {
 		{{"2 minutes have passed", PERMIT_CATCHING_UP}, {WHY_LAPSED, PERMIT_GRACE},
 			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_GRACE] = {"grace",
-		"Consoles stay open for `hardware.grace`, although their nodes may have moved.",
+		"Consoles stay open for `hardware.grace`, although their nodes may have moved. "
+		"Running installers are answered, and their reports are held.",
 		{{WHY_LEASED, PERMIT_CATCHING_UP},
 			{"no member eligible to lead has quorum, or moves are paused",
 				PERMIT_HOLDING},
@@ -59,7 +61,8 @@ static const struct sm_state states[] = {
 			{"another member may be able to take the nodes", PERMIT_GRACE},
 			{WHY_ORPHAN, PERMIT_ORPHANED}, {WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_CLOSED] = {"closed",
-		"Consoles are closed. Power, sensors and running jobs continue.",
+		"Consoles are closed, and installers get errors. Power, sensors and running jobs "
+		"continue.",
 		{{WHY_LEASED, PERMIT_CATCHING_UP}, {WHY_ORPHAN, PERMIT_ORPHANED},
 			{WHY_RETIRED, PERMIT_RETIRED}}},
 	[PERMIT_ORPHANED] = {"orphaned",
@@ -140,15 +143,31 @@ static usec_t awaited_deadline(const struct permit_awaited *a, usec_t limit)
 	return a->since ? a->since + limit : USEC_NEVER;
 }
 
-void permit_asked(struct permit *p, int64_t revision, bool patient, usec_t now)
+void permit_asked(struct permit *p, int64_t revision, enum asker asker, usec_t now)
 {
 	if (p->sm.state == PERMIT_ORPHANED) {
 		p->promised = MAX(p->promised, revision);
 		return;
 	}
 	awaited_add(&p->awaited, revision, now);
-	if (!patient)
+	if (asker != ASKER_SELF)
+		awaited_add(&p->remote, revision, now);
+	/* A member has one question open at a time, so the report may have waited behind an earlier one. */
+	if (asker == ASKER_REPORT)
+		awaited_add(&p->reports, revision, p->remote.since);
+	if (asker == ASKER_IMPATIENT)
 		awaited_add(&p->impatient, revision, now);
+}
+
+void permit_silenced(struct permit *p)
+{
+	p->silenced = true;
+}
+
+/* The guard is armed only when it can find confluent's processes. */
+static bool confluent_runs(const struct bridge_status *bridge)
+{
+	return bridge->state == BRIDGE_LOADING || bridge->state == BRIDGE_FOLLOWING;
 }
 
 /* True: confluent is the cause if somebody waits. One that is absent or loading serves nobody before it has the view. */
@@ -170,7 +189,13 @@ static void permit_confirm(struct permit *p, const struct permit_facts *f)
 	if (p->refused && bridge->revision > p->refused &&
 		(confluent_has_switched(bridge) || !confluent_is_busy(bridge)))
 		p->muted = true;
-	p->confirmed = p->muted ? bridge->revision : bridge->applied;
+	/* The next bridge gets at least what the cache has now. */
+	if (p->silenced && bridge->state == BRIDGE_UNREACHABLE)
+		p->confirmed = f->cached;
+	else if (p->muted || (p->silenced && !confluent_runs(bridge)))
+		p->confirmed = bridge->revision;
+	else
+		p->confirmed = bridge->applied;
 }
 
 /* Sums up how long confluent keeps installers waiting, and sets rest_end when that reaches PERMIT_SLOW. */
@@ -178,6 +203,8 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 {
 	usec_t took = awaited_confirm(&p->awaited, MAX(p->confirmed, f->needed), f->now), left;
 
+	awaited_confirm(&p->remote, MAX(p->confirmed, f->needed), f->now);
+	awaited_confirm(&p->reports, MAX(p->confirmed, f->needed), f->now);
 	awaited_confirm(&p->impatient, p->confirmed, f->now);
 	if (took != USEC_NEVER)
 		p->slow = took <= PERMIT_PROMPT ? 0 : p->slow + took;
@@ -206,10 +233,11 @@ static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
 }
 
 /* True: confluent has been silent for PERMIT_HANG, counted from `from` at the earliest. Silence proves nothing while the whole
- * server may have stood still. */
+ * server may have stood still. While the shared files hang, no member can deploy, and the next confluent would hang, too. */
 static bool permit_hang_due(struct permit *p, const struct permit_facts *f, usec_t from)
 {
-	const usec_t since = usec_max(usec_max(f->bridge.silent, p->leased_at), f->awake_since);
+	const usec_t since = usec_max(usec_max(f->bridge.silent, p->leased_at),
+		usec_max(f->awake_since, p->files_hung_at));
 
 	return f->bridge.silent && state_is_leased(p->sm.state) &&
 	       permit_due(p, f, usec_max(since, from) + PERMIT_HANG);
@@ -224,6 +252,12 @@ static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
 	return f->bridge.needs_watchdog && !f->paused && permit_hang_due(p, f, 0);
 }
 
+/* True: a node is about to reboot, which a confluent without a leader would offer the installer again. */
+static bool permit_report_due(struct permit *p, const struct permit_facts *f)
+{
+	return permit_due(p, f, awaited_deadline(&p->reports, PERMIT_REPORT));
+}
+
 /* Returns why confluent has to be killed, or NULL. */
 static const char *permit_judge_confluent(struct permit *p, const struct permit_facts *f)
 {
@@ -234,11 +268,16 @@ static const char *permit_judge_confluent(struct permit *p, const struct permit_
 	if (confluent_is_busy(&f->bridge) && !p->restarted && permit_impatient_due(p, f))
 		return "it lacked a node's key, which a member of release 0.3.0 hands out "
 		       "regardless";
-	if (p->awaited.since && permit_hang_due(p, f, p->awaited.since))
+	if (f->bridge.state == BRIDGE_WAITING && !p->restarted && !p->silenced &&
+		permit_report_due(p, f))
+		return "it did not join the bridge, and would have offered a node its installer "
+		       "again";
+	/* A node that asks here alone has found no member whose confluent works, so a kill would free nobody. */
+	if (p->remote.since && permit_hang_due(p, f, p->remote.since))
 		return "it answered nothing for 30 s while members waited for it";
 	if (permit_watchdog_due(p, f))
 		return "it answered nothing for 30 s";
-	if (p->sm.state == PERMIT_RESTING && !p->muted && p->awaited.since &&
+	if (p->sm.state == PERMIT_RESTING && !p->muted && p->remote.since && !f->files_hang &&
 		confluent_is_busy(&f->bridge) && !confluent_has_switched(&f->bridge) &&
 		permit_due(p, f, usec_max(p->sm.since, p->killed_at) + permit_close_time(f->nodes)))
 		return "it kept members waiting, and did not carry out the order to serve no nodes";
@@ -264,9 +303,10 @@ static bool permit_is_behind(struct permit *p, const struct permit_facts *f)
 
 static bool permit_is_orphaned(struct permit *p, const struct permit_facts *f)
 {
-	if (f->bridge.state != BRIDGE_UNREACHABLE || !p->awaited.since)
+	if (f->bridge.state != BRIDGE_UNREACHABLE || !p->awaited.since || p->silenced)
 		return false;
-	return f->bridge_silence >= PERMIT_HANG || permit_impatient_due(p, f);
+	return f->bridge_silence >= PERMIT_HANG || permit_impatient_due(p, f) ||
+	       permit_report_due(p, f);
 }
 
 static int permit_next_starting(struct permit *p, const struct permit_facts *f)
@@ -344,18 +384,12 @@ static void permit_enter(struct permit *p, const struct permit_facts *f, int to)
 	if (to == PERMIT_ORPHANED) {
 		p->kill = "its bridge stayed away while members waited for it";
 		p->promised = p->awaited.last;
-		p->awaited = p->impatient = (struct permit_awaited){0};
+		p->awaited = p->remote = p->reports = p->impatient = (struct permit_awaited){0};
 	}
 	sm_move(&p->sm, to, f->now, "%s", sm_edge_reason(&p->sm, to));
 }
 
 /* ---- what follows from the state ---- */
-
-/* The guard is armed only when it can find confluent's processes. */
-static bool confluent_runs(const struct bridge_status *bridge)
-{
-	return bridge->state == BRIDGE_LOADING || bridge->state == BRIDGE_FOLLOWING;
-}
 
 static bool permit_wants_consoles(const struct permit *p, const struct permit_facts *f)
 {
@@ -381,10 +415,11 @@ static void permit_grant(struct permit *p, const struct permit_facts *f)
 		allow->consoles = false;
 	else if (f->guard == PERMIT_GUARD_ARMED && allow->close_by)
 		allow->consoles = true;
-	if (state != PERMIT_SERVING || f->bridge.state == BRIDGE_ABSENT)
+	if (state != PERMIT_SERVING || f->bridge.state == BRIDGE_ABSENT || p->silenced)
 		allow->serving = false;
 	else if (confluent_runs(&f->bridge))
 		allow->serving = true;
+	allow->answering = state != PERMIT_STARTING && state_has_consoles(state);
 	allow->until = f->lease_end;
 	if (allow->consoles && f->bridge.state != BRIDGE_UNREACHABLE && !f->bridge.knows_grace &&
 		permit_due(p, f, f->lease_end - EARLY)) {
@@ -415,8 +450,9 @@ static usec_t permit_mute_by(const struct permit *p, const struct permit_facts *
 	const usec_t safe = usec_max(f->lease_end, f->shared_at);
 	const usec_t by = safe ? safe + permit_mute_time(f->nodes) : 0;
 
-	if (bridge->muted == p->allow.serial || bridge->state == BRIDGE_ABSENT ||
-		(confluent_runs(bridge) && !bridge->deploying))
+	if (bridge->muted == p->allow.serial || bridge->state == BRIDGE_ABSENT || p->silenced ||
+		(confluent_runs(bridge) &&
+			(bridge->applied >= p->deployed || !bridge->knows_grace)))
 		return 0;
 	if (!last && !(p->allow.serving && confluent_runs(bridge)))
 		return 0;
@@ -437,17 +473,42 @@ static void permit_set_deadlines(struct permit *p, const struct permit_facts *f)
 		permit_due(p, f, f->now + ARM_POLL);
 }
 
-/* Notes since when the bridge has the order not to serve. Without a link it reaches no bridge, and the next may be another. */
+/* Notes since when the bridge has the order not to serve. Without a link it reaches no bridge, and the next may be another.
+ * A confluent that still answers may have been found by a node whose arming it lacks, so only its slowness excuses it. */
 static void permit_note_refusal(struct permit *p, const struct permit_facts *f)
 {
 	const int state = p->sm.state;
 
-	if (state == PERMIT_STARTING || state == PERMIT_CATCHING_UP || state == PERMIT_SERVING ||
-		!f->bridge.revision) {
+	if ((state != PERMIT_RESTING && state_has_consoles(state)) || !f->bridge.revision) {
 		p->refused = 0;
 		p->muted = false;
 	} else if (!p->refused) {
 		p->refused = MAX(f->cached, f->bridge.revision);
+	}
+}
+
+/* Keeps what the facts of a single moment do not show. */
+static void permit_remember(struct permit *p, const struct permit_facts *f)
+{
+	if (confluent_runs(&f->bridge) && !f->bridge.silenced)
+		p->silenced = false;
+	if (f->files_hang)
+		p->files_hung_at = f->now;
+	if (f->deploying)
+		p->deployed = INT64_MAX;
+	else if (p->deployed == INT64_MAX && f->sent)
+		p->deployed = f->sent;
+}
+
+/* The next kill is due only if this one has had no effect. */
+static void permit_note_kill(struct permit *p, usec_t now)
+{
+	struct permit_awaited *const all[] = {&p->awaited, &p->remote, &p->reports, &p->impatient};
+
+	p->killed_at = now;
+	for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+		if (all[i]->since)
+			all[i]->since = now;
 	}
 }
 
@@ -473,12 +534,14 @@ void permit_decide(struct permit *p, const struct permit_facts *f)
 
 	p->wakeup = USEC_NEVER;
 	p->kill = NULL;
+	permit_remember(p, f);
 	permit_confirm(p, f);
 	permit_account(p, f);
 	while ((next = permit_next(p, f)) != p->sm.state)
 		permit_enter(p, f, next);
 	permit_grant(p, f);
-	if (p->allow.consoles != before.consoles || p->allow.serving != before.serving)
+	if (p->allow.consoles != before.consoles || p->allow.serving != before.serving ||
+		p->allow.answering != before.answering)
 		p->allow.serial++;
 	/* A new deadline would cancel the order to kill. */
 	if (p->sm.state != PERMIT_ORPHANED)
@@ -487,19 +550,14 @@ void permit_decide(struct permit *p, const struct permit_facts *f)
 	permit_confirm(p, f);
 	if (!p->kill)
 		p->kill = permit_judge_confluent(p, f);
-	/* The next kill is due only if this one has had no effect. */
 	if (p->kill)
-		p->killed_at = f->now;
-	if (p->kill && p->awaited.since)
-		p->awaited.since = f->now;
-	if (p->kill && p->impatient.since)
-		p->impatient.since = f->now;
+		permit_note_kill(p, f->now);
 	permit_assert(p, f);
 }
 
 void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg)
 {
 	/* The serial 0 is that of a bridge that confirms nothing. */
-	*p = (struct permit){.allow.serial = 1};
+	*p = (struct permit){.allow.serial = 1, .deployed = INT64_MAX};
 	sm_init(&p->sm, &permit_machine, PERMIT_STARTING, now, observe, arg);
 }

@@ -4,9 +4,10 @@
  *
  * Each right is fenced by the harm that it can do. An answer from old data can reinstall a node or cost it its key, so serving
  * nodes that boot ends with the lease. Two readers of a console only lose some lines, so consoles stay for hardware.grace.
+ * So does answering nodes that have their key, because an installer can't repeat a request.
  * A kill breaks firmware updates, imports and logins, so it is left to a confluent that does not react.
  *
- * No key is handed out before this member confirms it (barrier/barrier.h). A confluent that serves no nodes counts as
+ * No key of this member's nodes is handed out before it confirms that (barrier/barrier.h). A confluent that serves no nodes counts as
  * having every revision, so one that stays too slow is made to rest.
  */
 #ifndef FOLLOW_PERMIT_H
@@ -16,8 +17,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "barrier/asker.h"
 #include "base/usec.h"
 #include "bridge/allow.h"
+#include "bridge/node_report.h"
 #include "bridge/status.h"
 #include "core/sm.h"
 
@@ -29,6 +32,8 @@
 #define PERMIT_REST (120 * USEC_PER_SEC)
 /* Silence that proves a hang. Confluent 4 sets its own watchdog to the same time. */
 #define PERMIT_HANG (30 * USEC_PER_SEC)
+/* A confluent without a leader has to be gone when a node gets the answer to its report, and reboots. */
+#define PERMIT_REPORT (REPORT_ANSWER - 2 * USEC_PER_SEC)
 /* A hang this soon after a kill shows that restarts don't help. The time includes the longest load. */
 #define PERMIT_RELAPSE (300 * USEC_PER_SEC)
 
@@ -60,6 +65,8 @@ struct permit_facts {
 	enum permit_duty duty;
 	enum permit_guard guard;
 	bool paused;	    /* automatic moves are */
+	bool deploying;	    /* this member is a candidate of a node that is pending or armed */
+	bool files_hang;    /* the file system that the confluents share does not answer */
 	usec_t lease_end;   /* 0: there is no valid lease */
 	usec_t safe_at;	    /* at this time nobody could take this member's nodes; 0: unknown */
 	usec_t shared_at;   /* and at this time nobody had quorum; 0: unknown */
@@ -89,9 +96,12 @@ struct permit {
 	usec_t wakeup;
 
 	usec_t lease_end, leased_at; /* of the lease under which the view was last current */
-	struct permit_awaited awaited, impatient;
-	usec_t slow; /* the sum of the waits since the last prompt one */
-	usec_t rest_end, killed_at;
+	/* What all askers wait for, what other members do, and what those of two kinds do. */
+	struct permit_awaited awaited, remote, reports, impatient;
+	int64_t deployed; /* confluent has no pending or armed node from this revision on; INT64_MAX: it is not known yet */
+	bool silenced; /* see struct bridge_status */
+	usec_t slow;   /* the sum of the waits since the last prompt one */
+	usec_t rest_end, killed_at, files_hung_at;
 	int64_t refused; /* the bridge has an order not to serve once its view is beyond this revision; 0: there is none */
 	bool muted;   /* confluent has carried out that order */
 	int64_t owed; /* it serves again only with this revision: keys were handed out without it */
@@ -100,15 +110,17 @@ struct permit {
 };
 
 void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg);
-/* Somebody begins to wait for a revision. Unless it is patient, it goes on after `ttl`, as release 0.3.0 does. */
-void permit_asked(struct permit *p, int64_t revision, bool patient, usec_t now);
+/* Somebody begins to wait for a revision. */
+void permit_asked(struct permit *p, int64_t revision, enum asker asker, usec_t now);
 /* Call it whenever a fact may have changed, and at p->wakeup. */
 void permit_decide(struct permit *p, const struct permit_facts *f);
+/* The bridge has reported `silenced`. Its link may end before the next decision. */
+void permit_silenced(struct permit *p);
 /* True: the lease is valid, and the bridge has had a current view under it. */
 bool permit_is_leased(const struct permit *p, usec_t now);
 
 /* How long a confluent may need from the end of its member's lease until it serves no node. The other members hand
- * out no key during that time. While nodes are armed, the guard enforces it. */
+ * out no key of its nodes during that time. While any of these is pending or armed, the guard enforces it. */
 usec_t permit_mute_time(size_t nodes);
 /* How long it may need to close its consoles. */
 usec_t permit_close_time(size_t nodes);

@@ -45,6 +45,7 @@ struct view {
 	uint64_t accounts;	     /* their version */
 	bool begun, listing, alone, dropped;
 	bool hurries;			    /* the node that is being sent is urgent */
+	struct deployment deployment;	    /* of that node */
 	bool unconfirmed;		    /* something was sent since the last `complete` */
 	int64_t updated, complete, changed; /* revisions */
 	int64_t passing;		    /* the revision of the present pass; 0: there is none */
@@ -62,6 +63,7 @@ static void view_put(
 	}
 	if (v->hurries)
 		json_set_bool(message, "urgent", true);
+	message_set_deployment(message, v->deployment);
 	v->send(message, v->arg);
 	v->changed = v->updated;
 	v->unconfirmed = true;
@@ -195,7 +197,9 @@ static void view_send_node(struct view *v, const struct view_source *source, uin
 		err_set(&v->trouble, 0, "the attributes of %s are too large for confluent", name);
 		bitset_add(&v->failed, number);
 	}
-	sum = hash_bytes(&v->key, buf_cstr(&b), b.len);
+	if (name)
+		v->deployment = deployment_of(db, number);
+	sum = hash_bytes(&v->key, buf_cstr(&b), b.len) + (uint64_t)v->deployment.ordered;
 	if (name && sum != node->sum) {
 		view_put(v, "put", MIRROR_NODES, name, b.len ? b.data : NULL);
 		node->sum = sum;
@@ -203,6 +207,7 @@ static void view_send_node(struct view *v, const struct view_source *source, uin
 		node->ticket = 0;
 	}
 	v->hurries = false;
+	v->deployment = (struct deployment){0};
 	buf_wipe(&b);
 }
 
@@ -316,7 +321,7 @@ static void view_forget_nodes(struct view *v)
 void view_update(struct view *v, const struct view_source *source)
 {
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
-	bool anew = db_touched(source->db, &touched) || !v->begun ||
+	bool anew = db_touched(source->db, DB_READER_SUPPLY, &touched) || !v->begun ||
 		    v->alone != (source->alone != NULL) || v->dropped != source->dropped;
 	bool newer = v->updated != db_revision(source->db) || !bitset_empty(&touched);
 	uint64_t groups = v->sums[MIRROR_GROUPS];
@@ -343,11 +348,25 @@ void view_update(struct view *v, const struct view_source *source)
 		v->passing = 0;
 }
 
+/* The groups of the node that has this member's name may make the member a candidate of other nodes. It must have their keys
+ * by then, which are urgent, so that node is the last of its pass, and joins their queue. True: it has changed. */
+static bool view_find_own_node(
+	const struct view *v, const struct view_source *source, uint32_t *ret)
+{
+	return !v->listing && db_node_find(source->db, source->supply->member, ret) &&
+	       bitset_has(&v->pending, *ret);
+}
+
 static void view_end_pass(struct view *v, const struct view_source *source)
 {
 	int64_t revision = v->passing;
 	json *complete;
+	uint32_t own;
 
+	if (view_find_own_node(v, source, &own)) {
+		bitset_add(&v->urgent, own);
+		view_send_node(v, source, own);
+	}
 	v->passing = 0;
 	if (v->listing)
 		view_put(v, "end", MIRROR_NODES, NULL, NULL);
@@ -364,11 +383,13 @@ static void view_end_pass(struct view *v, const struct view_source *source)
 
 bool view_send(struct view *v, const struct view_source *source)
 {
-	uint32_t number = 0;
+	uint32_t number = 0, own;
 
 	if (!v->passing) {
 		v->passing = v->updated;
 		bitset_copy(&v->pass, &v->pending);
+		if (view_find_own_node(v, source, &own))
+			bitset_remove(&v->pass, own);
 	}
 	/* until its end, a listing does not show which nodes are gone */
 	if (v->needs && !v->listing)

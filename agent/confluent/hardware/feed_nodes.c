@@ -267,7 +267,7 @@ bool feed_nodes_look(struct feed_nodes *nodes, const struct db *db, usec_t now, 
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
 	uint32_t number = 0;
 
-	if (db_touched(db, &touched) || db != nodes->db)
+	if (db_touched(db, DB_READER_SUPPLY, &touched) || db != nodes->db)
 		feed_nodes_look_again(nodes, db);
 	else
 		bitset_unite(&nodes->touched, &touched);

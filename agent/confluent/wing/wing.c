@@ -6,6 +6,7 @@
 
 #include "apikey/apikey.h"
 #include "barrier/barrier.h"
+#include "barrier/servers_watch.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/enabled.h"
@@ -17,11 +18,11 @@
 #include "database/database.h"
 #include "follow/failsafe.h"
 #include "follow/follow.h"
+#include "follow/incidents.h"
 #include "follow/pipes.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
 #include "member/member.h"
-#include "wing/incidents.h"
 
 /* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
 #define PACE_TIMEOUT (3 * USEC_PER_SEC)
@@ -32,6 +33,8 @@ struct wing {
 	struct feed_guard feed_guard;
 	struct incidents incidents;
 	struct barrier *barrier;
+	struct servers_watch *servers; /* NULL, like its barrier: the program is fed */
+	struct barrier *polls;
 	struct barrier *pace; /* slows down writers of bulk */
 	int64_t pacing,
 		paced; /* the revisions of its last wait, and of the last one that has ended */
@@ -74,6 +77,21 @@ static unsigned wing_list_active(const char **ret, unsigned max, void *arg)
 	return wing_list(arg, ROSTER_ACTIVE, ret, max);
 }
 
+static const char **wing_list_servers(const json *needs, void *arg)
+{
+	const struct wing *wing = arg;
+
+	return wing->servers ? servers_watch_list(wing->servers, needs) : NULL;
+}
+
+static void wing_on_confirmed(const char *member, int64_t revision, void *arg)
+{
+	const struct wing *wing = arg;
+
+	if (wing->servers)
+		servers_watch_confirm(wing->servers, member, revision);
+}
+
 static int64_t wing_get_applied(void *arg)
 {
 	const struct wing *wing = arg;
@@ -88,12 +106,12 @@ static int64_t wing_get_needed(void *arg)
 	return wing->follow ? follow_needed(wing->follow) : 0;
 }
 
-static void wing_on_asked(int64_t revision, const json *needs, bool patient, void *arg)
+static void wing_on_asked(int64_t revision, const json *needs, enum asker asker, void *arg)
 {
 	const struct wing *wing = arg;
 
 	if (wing->follow)
-		follow_asked(wing->follow, revision, needs, patient);
+		follow_asked(wing->follow, revision, needs, asker);
 }
 
 static int64_t wing_get_progress(void *arg)
@@ -132,6 +150,8 @@ static void wing_start_barriers(struct wing *wing)
 		.member = config->member,
 		.timeout = config->rt->conf->member.ttl,
 		.members = wing_list_serving,
+		.servers = wing_list_servers,
+		.confirmed = wing_on_confirmed,
 		.applied = wing_get_applied,
 		.needed = wing_get_needed,
 		.asked = wing_on_asked,
@@ -140,11 +160,31 @@ static void wing_start_barriers(struct wing *wing)
 	wing->pace = barrier_new(&(struct barrier_config){
 		.loop = config->rt->loop,
 		.channel = config->channel,
-		.pacing = true,
+		.kind = BARRIER_PACE,
 		.timeout = PACE_TIMEOUT,
 		.members = wing_list_active,
 		.applied = wing_get_progress,
 		.arg = wing,
+	});
+}
+
+static void wing_watch_servers(struct wing *wing)
+{
+	const struct wing_config *config = &wing->config;
+
+	wing->polls = barrier_new(&(struct barrier_config){
+		.loop = config->rt->loop,
+		.channel = config->channel,
+		.kind = BARRIER_POLL,
+		.timeout = config->rt->conf->member.ttl,
+		.members = wing_list_serving,
+		.arg = wing,
+	});
+	wing->servers = servers_watch_new(&(struct servers_watch_config){
+		.loop = config->rt->loop,
+		.member = config->member,
+		.database = database_api(config->database),
+		.barrier = wing->polls,
 	});
 }
 
@@ -221,6 +261,13 @@ static const char *wing_write_obstacle(void *arg)
 	return fence.why_not ? fence.why_not : "this member is not allowed to write";
 }
 
+static void wing_on_delayed(const char *members, void *arg)
+{
+	const struct wing *wing = arg;
+
+	wing->config.delayed(members, wing->config.arg);
+}
+
 void wing_take_node(int fd, void *arg)
 {
 	struct wing *wing = arg;
@@ -229,6 +276,7 @@ void wing_take_node(int fd, void *arg)
 		.database = database_api(wing->config.database),
 		.barrier = wing->barrier,
 		.obstacle = wing_write_obstacle,
+		.delayed = wing_on_delayed,
 		.arg = wing,
 	};
 
@@ -251,11 +299,13 @@ void wing_member_changed(struct wing *wing)
 	if (member_removed(wing->config.member))
 		hardware_drop_nodes(wing->hardware);
 	hardware_member_changed(wing->hardware);
-	if (!wing->follow)
+	if (wing->follow)
+		servers_watch_changed(wing->servers);
+	else
 		wing_update_fed(wing);
 	/* The end of confluent at a shutdown is no incident. */
 	if (hardware_is_set_up(wing->hardware) && !wing->config.rt->stopping)
-		incidents_poll(&wing->incidents, wing->config.member, wing->guard);
+		incidents_poll(&wing->incidents, wing->guard);
 }
 
 static void wing_start_hardware(struct wing *wing)
@@ -274,6 +324,9 @@ static void wing_start_hardware(struct wing *wing)
 		.database = config->database,
 		.barrier = wing->barrier,
 		.pace = wing->pace,
+		.servers = wing->servers,
+		.incidents = &wing->incidents,
+		.files_hang = config->files_hang,
 		.behind = config->behind,
 		.arg = config->arg,
 		.bridge_pid = config->bridge_pid,
@@ -288,7 +341,7 @@ static void wing_start_hardware(struct wing *wing)
 		.member = config->member,
 		.orders = config->orders,
 		.guard_client = wing->guard,
-		.supply_new = bridge_enabled(config->rt->conf) ? follow_supply : NULL,
+		.supply_new = wing->servers ? follow_supply : NULL,
 		.supply_arg = &follow,
 	});
 	wing->follow = hardware_follower(wing->hardware);
@@ -301,6 +354,7 @@ struct wing *wing_new(const struct wing_config *config)
 
 	wing->config = *config;
 	list_init(&wing->console_logs);
+	incidents_init(&wing->incidents, config->member);
 	wing->guard = guard_client_new(&(struct guard_client_config){
 		.loop = rt->loop,
 		.socket = rt->conf->hardware.guard,
@@ -309,6 +363,8 @@ struct wing *wing_new(const struct wing_config *config)
 		.arg = config->arg,
 	});
 	wing_start_barriers(wing);
+	if (bridge_enabled(rt->conf))
+		wing_watch_servers(wing);
 	wing_start_hardware(wing);
 	if (wing->follow)
 		wing->pipes = pipes_new(rt->loop, rt->conf->hardware.bridge, config->channel);
@@ -325,6 +381,8 @@ void wing_free(struct wing *wing)
 	pipes_free(wing->pipes);
 	barrier_free(wing->barrier);
 	barrier_free(wing->pace);
+	servers_watch_free(wing->servers);
+	barrier_free(wing->polls);
 	hardware_free(wing->hardware);
 	guard_client_free(wing->guard);
 	free(wing);

@@ -34,12 +34,14 @@ struct wing_config {
 	const struct history *history;
 	struct channel *channel;
 	struct database *database;
-	/* The next four are those of struct follow_config. */
+	/* The next five are those of struct follow_config. */
 	bool joined;
 	const bool *stopping;
 	pid_t *bridge_pid;
 	void (*behind)(bool behind, void *arg);
-	void (*guard_changed)(void *arg); /* has to call wing_member_changed() */
+	bool (*files_hang)(void *arg);
+	void (*delayed)(const char *members, void *arg); /* see struct apikey_config */
+	void (*guard_changed)(void *arg);		 /* has to call wing_member_changed() */
 	void *arg;
 };
 

@@ -10,6 +10,7 @@ json *allow_encode(const struct allow *allow)
 	json_set_i64(message, "serial", allow->serial);
 	json_set_bool(message, "serving", allow->serving);
 	json_set_bool(message, "consoles", allow->consoles);
+	json_set_bool(message, "answering", allow->answering);
 	json_set_i64(message, "until", allow->until);
 	json_set_i64(message, "consoles_until", allow->consoles_until);
 	json_set_i64(message, "mute_by", allow->mute_by);
@@ -23,6 +24,7 @@ void allow_decode(struct allow *ret, const json *message)
 		.serial = message_number(message, "serial"),
 		.serving = message_flag(message, "serving"),
 		.consoles = message_flag(message, "consoles"),
+		.answering = message_flag(message, "answering"),
 		.until = message_number(message, "until"),
 		.consoles_until = message_number(message, "consoles_until"),
 		.mute_by = message_number(message, "mute_by"),
@@ -43,6 +45,11 @@ bool allow_equal(const struct allow *a, const struct allow *b)
 bool allow_serving(const struct allow *allow, usec_t now)
 {
 	return allow->serving && now < allow->until;
+}
+
+bool allow_answering(const struct allow *allow, usec_t now)
+{
+	return allow->answering && now < allow->consoles_until;
 }
 
 bool allow_consoles(const struct allow *allow, usec_t now)
@@ -70,7 +77,7 @@ static void compliance_judge_serving(
 		c->muted = false;
 		c->wakeup = usec_min(c->wakeup, allow->until);
 	} else if (f->state == BRIDGE_ABSENT || f->state == BRIDGE_LOADING ||
-		   (f->state == BRIDGE_FOLLOWING && f->armed_switched)) {
+		   (f->state == BRIDGE_FOLLOWING && f->deploying_switched)) {
 		c->muted = true;
 	}
 }
@@ -100,7 +107,7 @@ bool compliance_update(
 	const struct compliance before = *c;
 	struct allow open = *allow;
 
-	c->wakeup = USEC_NEVER;
+	c->wakeup = allow_answering(allow, f->now) ? allow->consoles_until : USEC_NEVER;
 	compliance_judge_serving(c, allow, f);
 	compliance_judge_consoles(c, allow, f);
 	if (c->muted)

@@ -20,8 +20,9 @@
 #define ALLOW_CONSOLES_CLOSE USEC_PER_SEC
 
 struct allow {
-	int64_t serial; /* changes with `serving` and `consoles`; 0: it came on a former link */
+	int64_t serial; /* changes with the three rights; 0: it came on a former link */
 	bool serving, consoles;
+	bool answering; /* nodes that have their key; it ends with `consoles_until` */
 	usec_t until; /* the end of serving; for a bridge before release 0.5.0 also of the consoles */
 	usec_t consoles_until;
 	usec_t mute_by, close_by; /* the guard's deadlines; 0: none */
@@ -32,6 +33,7 @@ json *allow_encode(const struct allow *allow);
 void allow_decode(struct allow *ret, const json *message);
 bool allow_equal(const struct allow *a, const struct allow *b);
 bool allow_serving(const struct allow *allow, usec_t now);
+bool allow_answering(const struct allow *allow, usec_t now);
 bool allow_consoles(const struct allow *allow, usec_t now);
 /* The earlier of the two deadlines; 0: there is none. */
 usec_t allow_deadline(const struct allow *allow);
@@ -39,12 +41,12 @@ usec_t allow_deadline(const struct allow *allow);
 struct compliance_facts {
 	usec_t now;
 	enum bridge_state state;
-	bool switched, armed_switched; /* see struct mirror_progress */
+	bool switched, deploying_switched; /* see struct mirror_progress */
 };
 
 /* Begins zeroed. The first four members are the verdict. */
 struct compliance {
-	bool muted;	 /* confluent serves no node that is armed */
+	bool muted;	 /* confluent serves no node that is pending or armed */
 	bool closed;	 /* it has no consoles */
 	usec_t deadline; /* that the guard needs; 0: none */
 	usec_t wakeup;

@@ -26,6 +26,9 @@
 
 #define GUARD_RETRY (250 * USEC_PER_MSEC)
 #define HANGS	    (15 * USEC_PER_SEC)
+/* Confluent needs about half of this to end the offers to 10,000 nodes. */
+#define EXIT_TIMEOUT (10 * USEC_PER_SEC)
+#define EXIT_POLL    (10 * USEC_PER_MSEC)
 
 struct caller {
 	struct list link;
@@ -102,6 +105,12 @@ static int64_t bridge_applied(const struct bridge *b, int64_t given, int64_t rec
 	return b->sm.state == BRIDGE_WAITING ? 0 : received;
 }
 
+/* A load that is cut short may leave confluent with its former data. */
+static bool bridge_has_silenced(const struct bridge *b)
+{
+	return b->exit_by && b->compliance.muted && b->sm.state != BRIDGE_LOADING;
+}
+
 static json *bridge_describe(const struct bridge *b, usec_t now)
 {
 	usec_t silent_since = b->follower ? follower_silent_since(b->follower) : USEC_NEVER;
@@ -119,6 +128,8 @@ static json *bridge_describe(const struct bridge *b, usec_t now)
 		.knows_borrow = true,
 		.borrowed = b->progress.borrowed ? b->borrow_serial : 0,
 		.deploying = mirror_has_armed(b->mirror),
+		.holds_reports = true,
+		.silenced = bridge_has_silenced(b),
 	};
 
 	compliance_report(&b->compliance, &b->allow, &status);
@@ -152,7 +163,7 @@ static usec_t bridge_check_compliance(struct bridge *b, usec_t now)
 		.now = now,
 		.state = (enum bridge_state)b->sm.state,
 		.switched = b->progress.switched,
-		.armed_switched = b->progress.armed_switched,
+		.deploying_switched = b->progress.deploying_switched,
 	};
 	const bool was_closed = b->compliance.closed;
 
@@ -165,6 +176,23 @@ static usec_t bridge_check_compliance(struct bridge *b, usec_t now)
 	return usec_min(b->compliance.wakeup, b->guard_owed ? now + GUARD_RETRY : USEC_NEVER);
 }
 
+static enum mirror_service bridge_service(const struct bridge *b, usec_t now)
+{
+	if (allow_serving(&b->allow, now))
+		return MIRROR_SERVES;
+	return allow_answering(&b->allow, now) ? MIRROR_ANSWERS : MIRROR_MUTE;
+}
+
+static bool bridge_may_exit(const struct bridge *b)
+{
+	if (b->agent && stream_queued(b->agent) > 0)
+		return false;
+	if (b->sm.state != BRIDGE_FOLLOWING)
+		return true;
+	return b->compliance.muted && !b->n_commits && !b->n_held &&
+	       follower_has_answered(b->follower);
+}
+
 static void bridge_on_work(void *arg)
 {
 	struct bridge *b = arg;
@@ -172,17 +200,23 @@ static void bridge_on_work(void *arg)
 
 	if (!b->mirror)
 		return;
-	mirror_allow(b->mirror, allow_consoles(&b->allow, now), allow_serving(&b->allow, now));
+	if (b->exit_by)
+		b->allow.serving = false;
+	mirror_allow(b->mirror, allow_consoles(&b->allow, now), bridge_service(b, now));
 	if (b->follower)
 		follower_work(b->follower);
 	b->progress = mirror_progress(b->mirror);
-	commits_work(b);
-	next = bridge_check_compliance(b, now);
+	next = commits_work(b);
+	next = usec_min(next, bridge_check_compliance(b, now));
 	if (b->agent)
 		bridge_send_status(b, now);
 	/* what is due but could not be done waits for an answer of confluent */
 	if (mirror_wakeup(b->mirror) > now)
 		next = usec_min(next, mirror_wakeup(b->mirror));
+	if (b->exit_by && (now >= b->exit_by || bridge_may_exit(b)))
+		loop_stop(b->loop);
+	if (b->exit_by)
+		next = usec_min(next, now + EXIT_POLL);
 	loop_timer_at(b->timer, next);
 }
 
@@ -253,6 +287,18 @@ static void bridge_borrow(struct bridge *b, const json *nodes, int64_t serial)
 	loop_defer_schedule(b->work);
 }
 
+static int bridge_on_put(
+	struct bridge *b, enum mirror_area area, const char *name, const json *message)
+{
+	int rc = mirror_put(
+		b->mirror, area, name, message_text(message, "entry"), loop_now(b->loop));
+	struct mirror_installer *installer = mirror_installer(b->mirror, name);
+
+	if (rc == 0 && area == MIRROR_NODES && installer)
+		installer->deployment = message_deployment(message);
+	return rc;
+}
+
 static int bridge_on_message(struct bridge *b, const json *message)
 {
 	const char *op = message_text(message, "op"), *name = message_text(message, "name");
@@ -261,8 +307,7 @@ static int bridge_on_message(struct bridge *b, const json *message)
 	while (area < MIRROR_AREAS && !text_eq(message_text(message, "area"), mirror_areas[area]))
 		area++;
 	if (area < MIRROR_AREAS && text_eq(op, "put") && name &&
-		mirror_put(b->mirror, area, name, message_text(message, "entry"),
-			loop_now(b->loop)) < 0)
+		bridge_on_put(b, area, name, message) < 0)
 		return -EINVAL;
 	if (name && message_flag(message, "urgent"))
 		mirror_hurry(b->mirror, name);
@@ -403,7 +448,12 @@ static void bridge_on_accept(int fd, const char *peer UNUSED, void *arg)
 
 static void bridge_on_signal(int signo UNUSED, void *arg)
 {
-	loop_stop(arg);
+	struct bridge *b = arg;
+
+	if (b->exit_by || !b->mirror)
+		loop_stop(b->loop);
+	b->exit_by = loop_now(b->loop) + EXIT_TIMEOUT;
+	loop_defer_schedule(b->work);
 }
 
 static void bridge_close(struct bridge *b)
@@ -420,24 +470,22 @@ static void bridge_close(struct bridge *b)
 	loop_timer_free(b->invite_timer);
 	loop_timer_free(b->timer);
 	loop_defer_free(b->work);
-	json_free(b->answers);
 	free(b->status);
 	free(b->uuid);
 }
 
 static int bridge_serve(struct bridge *b, struct err *err)
 {
-	struct loop_signal *term = loop_signal_new(b->loop, SIGTERM, bridge_on_signal, b->loop);
-	struct loop_signal *intr = loop_signal_new(b->loop, SIGINT, bridge_on_signal, b->loop);
+	struct loop_signal *term = loop_signal_new(b->loop, SIGTERM, bridge_on_signal, b);
+	struct loop_signal *intr = loop_signal_new(b->loop, SIGINT, bridge_on_signal, b);
 	struct net_listener *listener = NULL;
 	int rc = net_listen_unix(&listener, b->loop, b->conf->hardware.bridge, 0600, (gid_t)-1,
 		bridge_on_accept, b, err);
 
 	list_init(&b->callers);
 	list_init(&b->greetings);
-	list_init(&b->commits);
 	list_init(&b->splices);
-	b->answers = json_new_object();
+	commits_init(b);
 	random_bytes(b->token, sizeof(b->token));
 	sm_init(&b->sm, &bridge_machine, BRIDGE_WAITING, loop_now(b->loop), NULL, NULL);
 	b->work = loop_defer_new(b->loop, bridge_on_work, b);

@@ -22,7 +22,8 @@ enum bridge_state {
 };
 extern const struct sm_machine bridge_machine;
 
-/* Runs until SIGTERM or SIGINT; returns the exit status of the program. */
+/* Runs until SIGTERM or SIGINT; returns the exit status of the program. A confluent without a leader still makes boot offers,
+ * so the bridge first ends these, and completes the writes that are under way. A second signal ends it at once. */
 int bridge_run(const struct conf *conf);
 
 #endif

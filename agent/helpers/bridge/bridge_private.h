@@ -36,6 +36,7 @@ struct bridge {
 	usec_t former_lease_end; /* as the agent reported it on earlier links */
 	struct compliance compliance;
 	bool guard_owed; /* the guard has yet to get compliance.deadline */
+	usec_t exit_by;	 /* it was told to stop, and silences confluent first; 0: it was not */
 
 	unsigned char token[TOKEN_LEN]; /* of the order to join */
 	struct dialog *invite;		/* NULL: no order is under way */
@@ -45,8 +46,11 @@ struct bridge {
 	struct follower *follower; /* NULL: confluent is not connected */
 	unsigned failed_loads;	   /* in a row */
 	struct list commits;
-	json *answers; /* to confluent's writes, by xid, until they are sent */
-	unsigned n_commits, n_writing;
+	struct list held; /* reports that wait for the lease, or for their turn */
+	json *lost;	  /* reports that the agent has yet to record: the nodes for each reason */
+	usec_t lost_at;	  /* when it last got some */
+	json *answers;	  /* to confluent's writes, by xid, until they are sent */
+	unsigned n_commits, n_held, n_lost, n_writing;
 	int64_t syncs;
 	struct list splices;
 	struct log_limit refusals;
@@ -72,11 +76,15 @@ void follower_end(struct bridge *b, const char *why);
 void follower_work(struct follower *f);
 /* Since when confluent, which has loaded, owes a receipt or an answer and has said nothing; USEC_NEVER: it does not. */
 usec_t follower_silent_since(const struct follower *f);
+/* True: the answers to all writes have left this process. */
+bool follower_has_answered(const struct follower *f);
 /* True: confluent follows, and is of a version that systemd would restart after a hang. */
 bool follower_needs_watchdog(const struct follower *f);
 
+void commits_init(struct bridge *b);
 void commit_begin(struct bridge *b, const json *call);
-void commits_work(struct bridge *b);
+/* Returns when to call it again. */
+usec_t commits_work(struct bridge *b);
 void commits_synced(struct bridge *b, const json *synced);
 /* The control link is a new one. */
 void commits_relinked(struct bridge *b);

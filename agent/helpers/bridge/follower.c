@@ -219,6 +219,11 @@ usec_t follower_silent_since(const struct follower *f)
 	return f->loaded && (f->unacknowledged || f->call) ? f->heard_at : USEC_NEVER;
 }
 
+bool follower_has_answered(const struct follower *f)
+{
+	return !json_first(f->b->answers) && stream_queued(f->stream) == 0;
+}
+
 bool follower_needs_watchdog(const struct follower *f)
 {
 	return f->from_v4;

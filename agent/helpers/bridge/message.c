@@ -61,3 +61,22 @@ bool message_flag(const json *message, const char *path)
 
 	return json_as_bool(json_at(message, path), &flag) && flag;
 }
+
+void message_set_deployment(json *message, struct deployment deployment)
+{
+	json *object;
+
+	if (!deployment.identity)
+		return;
+	object = json_set(message, "deployment", json_new_object());
+	json_set_i64(object, "identity", deployment.identity);
+	json_set_i64(object, "ordered", deployment.ordered);
+}
+
+struct deployment message_deployment(const json *message)
+{
+	return (struct deployment){
+		.identity = message_number(message, "deployment/identity"),
+		.ordered = message_number(message, "deployment/ordered"),
+	};
+}

@@ -12,7 +12,8 @@
  * On the control link, from the agent:
  *
  *     begin, end  area: what was not put between the two is deleted
- *     put         area, name, entry: JSON text in confluent's format, or null; urgent: see mirror_hurry()
+ *     put         area, name, entry: JSON text in confluent's format, or null; urgent: see mirror_hurry();
+ *                 deployment: see model/deployment.h
  *     await       ticket, needs: somebody waits for these entries, which were sent. `needs` is an array of names: "n1" for a
  *                 node, "users/alice", "usergroups/admins". Tickets ascend, also from one link to the next
  *     complete    revision, uuid: all changes up to this revision were sent
@@ -26,7 +27,8 @@
  *
  *     status      see bridge/status.h
  *     sync        id, everywhere, needs (missing: everything): asks for the revision of the agent's copy; with `everywhere`
- *                 after the barrier
+ *                 after the barrier. report: see ASKER_REPORT
+ *     lost        nodes, reason: reports of these nodes were dropped or given up
  *
  * A bridge outlives upgrades of the agent, so members may be added but never change their meaning. A bridge that gets
  * another format ends, and is started again from the new program.
@@ -38,6 +40,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "model/deployment.h"
 #include "wire/frame.h"
 #include "wire/json.h"
 
@@ -56,5 +59,9 @@ int message_take(struct buf *received, json **ret, struct err *err) MUST_CHECK;
 const char *message_text(const json *message, const char *path);
 int64_t message_number(const json *message, const char *path);
 bool message_flag(const json *message, const char *path);
+
+/* The member `deployment` of a `put`, or of a request that stores a report. A zeroed one is left out. */
+void message_set_deployment(json *message, struct deployment deployment);
+struct deployment message_deployment(const json *message);
 
 #endif

@@ -64,6 +64,9 @@ struct entry {
 	usec_t gained_at;
 	bool reopens; /* its console has to connect again */
 	bool armed;   /* it may register a new key */
+	bool pending; /* it is offered an installer */
+	bool was_deploying; /* confluent may have it as armed or pending, until the entry leaves its queue */
+	struct mirror_installer installer;
 	char name[];
 };
 
@@ -78,7 +81,8 @@ struct mirror {
 	bool inherited; /* confluent may have consoles from a former bridge */
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
-	bool allow_consoles, allow_serving;
+	bool allow_consoles;
+	enum mirror_service service;
 	json *attributes; /* NULL: not known yet */
 	bool members_as_nodes;
 	size_t refused, armed;
@@ -272,6 +276,7 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 		entry_owe(m, e, e->later);
 		return;
 	}
+	e->was_deploying = false;
 	/* a member keeps its number, so that no other one gets its address */
 	if (e->wanted || e->given || e->referred || e->requested || e->area == MIRROR_MEMBERS)
 		return;
@@ -282,6 +287,11 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 	entry_free(e);
 }
 
+static bool entry_is_deploying(const struct entry *e)
+{
+	return e->armed || e->pending || e->was_deploying;
+}
+
 static void mirror_touch_nodes(struct mirror *m, bool only_own)
 {
 	struct entry *e;
@@ -289,8 +299,8 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 	mirror_foreach (e, m, MIRROR_NODES) {
 		if (e->own || !only_own)
 			mirror_touch_overlay(m, e);
-		/* These nodes are the first to get a key from another member, which this confluent would refuse. */
-		if (e->armed && !only_own && m->allow_serving)
+		/* These nodes are the first to get a key from another member, or to report there that they are installed. */
+		if (entry_is_deploying(e) && !only_own && m->service == MIRROR_SERVES)
 			mirror_hurry(m, e->name);
 	}
 }
@@ -322,9 +332,10 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 	CLEANUP(json_wipep) json *former = entry_parse(e->own || own ? e->wanted : NULL);
 	const char *manager = message_text(former, DB_MANAGER "/value");
 
+	e->was_deploying = entry_is_deploying(e);
+	e->pending = node_has(node, DEPLOYMENT_PENDING);
 	m->armed -= e->armed;
-	e->armed =
-		node_has(node, "deployment.apiarmed") || node_has(node, "secret.selfapiarmtoken");
+	e->armed = node_has(node, APIKEY_ARMED) || node_has(node, APIKEY_TOKEN);
 	m->armed += e->armed;
 	if (own != e->own) {
 		e->former = own && manager ? mirror_find(m, MIRROR_MEMBERS, manager) : NULL;
@@ -424,12 +435,12 @@ void mirror_await(struct mirror *m, const json *needs, int64_t ticket)
 	}
 }
 
-void mirror_allow(struct mirror *m, bool consoles, bool serving)
+void mirror_allow(struct mirror *m, bool consoles, enum mirror_service service)
 {
-	if (serving != m->allow_serving || consoles != m->allow_consoles)
-		mirror_touch_nodes(m, serving == m->allow_serving);
+	if (service != m->service || consoles != m->allow_consoles)
+		mirror_touch_nodes(m, service == m->service);
 	m->allow_consoles = consoles;
-	m->allow_serving = serving;
+	m->service = service;
 }
 
 static void mirror_set_requested(struct mirror *m, struct entry *e, uint64_t call)
@@ -550,6 +561,13 @@ void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)
 
 /* ---- questions ---- */
 
+struct mirror_installer *mirror_installer(struct mirror *m, const char *node)
+{
+	struct entry *e = mirror_find(m, MIRROR_NODES, node);
+
+	return e && e->wanted ? &e->installer : NULL;
+}
+
 int64_t mirror_revision(const struct mirror *m)
 {
 	return m->revision;
@@ -568,7 +586,7 @@ struct mirror_progress mirror_progress(const struct mirror *m)
 			progress.applied = MIN(progress.applied, e->owed.since);
 			progress.awaited = MIN(progress.awaited, e->owed.ticket - 1);
 			progress.switched &= !e->owed.switches;
-			progress.armed_switched &= !e->armed || !e->owed.switches;
+			progress.deploying_switched &= !entry_is_deploying(e) || !e->owed.switches;
 			progress.borrowed &= !e->requested || !e->owed.switches;
 			progress.idle = false;
 		}
@@ -1072,8 +1090,6 @@ void mirror_done(struct mirror *m, bool applied)
  * What confluent is to have of an entry, and the database for a load.
  */
 
-#define API_KEY "crypted.selfapikey"
-
 /* Confluent names its attributes only when it has a leader, and refuses a whole load for one that it does not know. These
  * are unknown to 3.15, so they follow by calls. */
 static const char *const recent_attributes[] = {"deployment.state_last_updated",
@@ -1128,6 +1144,29 @@ static bool view_add_original(const struct mirror *m, json *node, const json *it
 	return true;
 }
 
+/* True: old data can't strand the node. One that is armed later boots again, and does not find a member that answers no
+ * search. One that is always armed may get a 401 for a newer key, but then gets another key, whereas a 500 would end it. */
+static bool node_keeps_its_key(const json *node)
+{
+	if (!json_get(node, APIKEY_HASH) || node_has(node, APIKEY_TOKEN))
+		return false;
+	return !node_has(node, APIKEY_ARMED) ||
+	       text_eq(message_text(node, APIKEY_ARMED "/value"), "continuous");
+}
+
+static void view_limit_service(
+	const struct mirror *m, const struct entry *e, json *node, enum mirror_service service)
+{
+	if (service == MIRROR_SERVES)
+		return;
+	/* a noderange that is valid in every version, and does not have this member */
+	json_set_str(view_replace(node, DB_CANDIDATES), "value",
+		text_eq(e->name, m->member) ? MIRROR_LEADER : e->name);
+	/* the check of a key fails with an exception if the hash is no text */
+	if (service == MIRROR_MUTE || !node_keeps_its_key(node))
+		json_set_bool(view_replace(node, APIKEY_HASH), "hashvalue", true);
+}
+
 /* cli/backup/restore_view.c has to recognize each placeholder that is set here. */
 static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
 {
@@ -1155,13 +1194,7 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 	if (mirror_has_console(node) && (!console || borrowed))
 		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
 			e->own && !loading ? MIRROR_CLOSED : "");
-	if (loading || !m->allow_serving) {
-		/* a noderange that is valid in every version, and does not have this member */
-		json_set_str(view_replace(node, DB_CANDIDATES), "value",
-			text_eq(e->name, m->member) ? MIRROR_LEADER : e->name);
-		/* the check of a key fails with an exception if the hash is no text */
-		json_set_bool(view_replace(node, API_KEY), "hashvalue", true);
-	}
+	view_limit_service(m, e, node, loading ? MIRROR_MUTE : m->service);
 	return node;
 }
 

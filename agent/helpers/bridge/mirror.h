@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "base/usec.h"
+#include "model/deployment.h"
 #include "model/placeholders.h"
 #include "wire/json.h"
 
@@ -59,9 +60,14 @@ void mirror_complete(struct mirror *m, int64_t revision);
 void mirror_hurry(struct mirror *m, const char *node);
 /* Somebody waits until confluent has these entries as they are now. needs: see bridge/message.h. Tickets ascend. */
 void mirror_await(struct mirror *m, const json *needs, int64_t ticket);
-/* Both are false at first. Without `consoles` this member's nodes have the method MIRROR_CLOSED. Without `serving` confluent makes
- * no offers, answers no searches, and fails requests of nodes with 500: a 401 would make a node discard its key. */
-void mirror_allow(struct mirror *m, bool consoles, bool serving);
+/* What confluent does for nodes. It fails their other requests with 500, because a 401 would make a node discard its key. */
+enum mirror_service {
+	MIRROR_MUTE,
+	MIRROR_ANSWERS, /* the requests of nodes that can't have lost their key to a newer one */
+	MIRROR_SERVES,	/* all requests; it also makes boot offers and answers searches */
+};
+/* Nothing is allowed at first. Without `consoles` this member's nodes have the method MIRROR_CLOSED. */
+void mirror_allow(struct mirror *m, bool consoles, enum mirror_service service);
 /* Tells confluent that this member manages these nodes, and that those of other members have no console. The array of names
  * replaces that of the last call; NULL: none. */
 void mirror_borrow(struct mirror *m, const json *nodes);
@@ -97,6 +103,15 @@ usec_t mirror_wakeup(const struct mirror *m);
 /* A node that has come from another manager: confluent opens its console only after a session. free() it. NULL: none. */
 char *mirror_take_console(struct mirror *m);
 
+/* ---- reports of nodes ---- */
+
+struct mirror_installer {
+	struct deployment deployment; /* as the agent has sent it last */
+	usec_t reported_at; /* of a REPORT_ADDRESS whose request is not over; 0: there is none */
+};
+/* What the bridge keeps with the node's entry, valid until the mirror changes. NULL: there is no such node. */
+struct mirror_installer *mirror_installer(struct mirror *m, const char *node);
+
 /* ---- questions ---- */
 
 /* The name under which confluent's attribute is stored; free() it. One that only a later confluent knows is stored as a custom
@@ -106,13 +121,13 @@ char *mirror_stored_name(const struct mirror *m, const char *attribute);
 int64_t mirror_revision(const struct mirror *m);
 /* What confluent has. */
 struct mirror_progress {
-	int64_t applied;     /* all changes up to this revision */
-	int64_t awaited;     /* what was awaited up to this ticket */
-	int64_t ticket;	     /* the last one, whether confluent has that or not */
-	bool switched;	     /* consoles and serving, as mirror_allow() and the managers say */
-	bool idle;	     /* everything */
-	bool armed_switched; /* as `switched`, for the nodes that may register a new key */
-	bool borrowed;	     /* as `switched`, for the nodes of mirror_borrow() */
+	int64_t applied; /* all changes up to this revision */
+	int64_t awaited; /* what was awaited up to this ticket */
+	int64_t ticket;	 /* the last one, whether confluent has that or not */
+	bool switched;	 /* consoles and serving, as mirror_allow() and the managers say */
+	bool idle;	 /* everything */
+	bool deploying_switched; /* as `switched`, for the nodes that are pending or may register a new key */
+	bool borrowed;		 /* as `switched`, for the nodes of mirror_borrow() */
 };
 /* Walks the entries that are queued. */
 struct mirror_progress mirror_progress(const struct mirror *m);

@@ -31,6 +31,8 @@ json *bridge_status_encode(const struct bridge_status *status)
 	json_set_i64(message, "consoles_until", status->consoles_until);
 	json_set_i64(message, "mute_by", status->mute_by);
 	json_set_i64(message, "close_by", status->close_by);
+	json_set_bool(message, "holds_reports", status->holds_reports);
+	json_set_bool(message, "silenced", status->silenced);
 	return message;
 }
 
@@ -61,6 +63,8 @@ void bridge_status_decode(struct bridge_status *ret, const json *message)
 		.consoles_until = message_number(message, "consoles_until"),
 		.mute_by = message_number(message, "mute_by"),
 		.close_by = message_number(message, "close_by"),
+		.holds_reports = message_flag(message, "holds_reports"),
+		.silenced = message_flag(message, "silenced"),
 	};
 	for (int state = 0; state < bridge_machine.count; state++) {
 		if (state != BRIDGE_UNREACHABLE &&

@@ -13,7 +13,7 @@
 #include "bridge/pack.h"
 #include "expression/attribute.h"
 #include "model/db.h"
-#include "plan/plan_apikey.h"
+#include "model/deployment.h"
 #include "wire/envelope.h"
 #include "wire/plain.h"
 
@@ -108,6 +108,9 @@ static int work_add(struct work *w, const char *operation, const char *name, con
 
 static void work_note_attribute(struct work *w, const char *name)
 {
+	/* No step of a node depends on these. */
+	if (text_starts(name, DEPLOYMENT_STATE) || text_eq(name, DEPLOYMENT_CLIENT))
+		return;
 	w->ret->everywhere |= text_starts(name, "deployment.") || text_eq(name, APIKEY_HASH) ||
 			      text_eq(name, APIKEY_TOKEN);
 }
@@ -117,9 +120,8 @@ static void work_note_attribute(struct work *w, const char *name)
  * deployment. */
 static json *value_text(const char *name, const json *value)
 {
-	bool report = text_starts(name, "deployment.state");
-	bool of_node =
-		report || text_eq(name, "deployment.client_ip") || text_eq(name, APIKEY_SEALED);
+	bool report = text_starts(name, DEPLOYMENT_STATE);
+	bool of_node = report || text_eq(name, DEPLOYMENT_CLIENT) || text_eq(name, APIKEY_SEALED);
 	CLEANUP(buf_wipe) struct buf b = BUF_INIT(8 * PACK_MAX);
 	size_t kept = 0, size = 0;
 
@@ -150,7 +152,7 @@ static json *value_parameter(const char *name, const json *item)
 {
 	const struct attribute *row = attribute_find(name);
 	const json *expression = json_get(item, "expression"), *value = json_get(item, "value");
-	bool report = text_starts(name, "deployment.state");
+	bool report = text_starts(name, DEPLOYMENT_STATE);
 	json *parameter;
 
 	/* a hash has its own members, and a secret that was altered would be worthless */

@@ -15,7 +15,7 @@ struct mirror;
 struct translation {
 	json *requests; /* an array; wipe it */
 	json *needs; /* what it changes, as in bridge/message.h; NULL: a group, or many nodes. Free it */
-	bool everywhere; /* the next request that depends on this write may go to any member */
+	bool everywhere; /* the next request that depends on this write may go to another member */
 };
 
 /* member: the name of this one. -EINVAL with a text for confluent's client. */

@@ -31,6 +31,7 @@ static const struct {
 	{"offline", "went offline"},
 	{"returned", "is back"},
 	{"killed", "killed its confluent"},
+	{"report-lost", "lost a report"},
 	{"removed", "removed"},
 };
 
@@ -125,7 +126,7 @@ char *history_sentence(const json *entry)
 
 	if (moves)
 		sentence_add_moves(&b, moves);
-	else if (json_at(entry, "what"))
+	else if (json_at(entry, "what") || text_eq(kind, "report-lost"))
 		sentence_add_objects(&b, entry);
 	else if (json_at(entry, "nodes") && json_number(entry, "nodes", &nodes, NULL) == 0)
 		sentence_add_nodes(&b, entry, nodes);

@@ -389,6 +389,7 @@ static void db_group_set_noderange(struct db *db, struct db_group *group, const 
 		group->leaving = noderange && text_starts(noderange, DB_LEAVING);
 		group->dynamic = noderange && *noderange && !group->leaving;
 	}
+	db->group_changes++;
 	db_managed_group_changed(db, group, NULL);
 }
 
@@ -624,6 +625,11 @@ void db_set_revision(struct db *db, int64_t revision)
 int64_t db_revision(const struct db *db)
 {
 	return db->revision;
+}
+
+uint64_t db_group_changes(const struct db *db)
+{
+	return db->group_changes;
 }
 
 uint64_t db_changes(const struct db *db)

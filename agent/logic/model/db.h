@@ -70,6 +70,8 @@ void db_set_revision(struct db *db, int64_t revision);
 int64_t db_revision(const struct db *db);
 /* Counts puts and deletions. The revision also grows with keys that are not in here, such as the pulse. */
 uint64_t db_changes(const struct db *db);
+/* Counts those of them that create or delete a group, or change its noderange. */
+uint64_t db_group_changes(const struct db *db);
 
 /* The revision of a raw key, valid or not. False, and 0: there is no such key. */
 bool db_raw(const struct db *db, const char *key, int64_t *mod_revision);
@@ -191,8 +193,9 @@ void db_managed_each(const struct db *db, db_managed_fn *fn, void *arg);
  * so only one module may ask. */
 bool db_managed_changed(const struct db *db, struct bitset *ret);
 /* The same for the nodes that were created or deleted, or of which any attribute may have changed, inherited ones
- * included. */
-bool db_touched(const struct db *db, struct bitset *ret);
+ * included. Each reader has a set of its own. */
+enum db_reader { DB_READER_SUPPLY, DB_READER_SERVERS, DB_READERS };
+bool db_touched(const struct db *db, enum db_reader reader, struct bitset *ret);
 /* Adds to *set those of them whose own manager, API key or deployment.* has changed since the last call. */
 void db_touched_urgently(const struct db *db, struct bitset *set);
 

@@ -240,15 +240,18 @@ bool db_managed_changed(const struct db *db, struct bitset *ret)
 	return first;
 }
 
-bool db_touched(const struct db *db, struct bitset *ret)
+bool db_touched(const struct db *db, enum db_reader reader, struct bitset *ret)
 {
 	struct db_managed *managed = db->managed;
-	bool first = !managed->touched_asked;
+	bool first = !managed->touched_asked[reader];
 
+	for (int i = 0; i < DB_READERS; i++)
+		bitset_unite(&managed->unread[i], &managed->touched);
+	bitset_done(&managed->touched);
 	bitset_done(ret);
-	*ret = managed->touched;
-	managed->touched = (struct bitset)BITSET_INIT;
-	managed->touched_asked = true;
+	*ret = managed->unread[reader];
+	managed->unread[reader] = (struct bitset)BITSET_INIT;
+	managed->touched_asked[reader] = true;
 	return first;
 }
 
@@ -272,6 +275,8 @@ void db_managed_free(struct db_managed *managed)
 	bitset_done(&managed->depending);
 	bitset_done(&managed->changed);
 	bitset_done(&managed->touched);
+	for (int i = 0; i < DB_READERS; i++)
+		bitset_done(&managed->unread[i]);
 	bitset_done(&managed->urgent);
 	bitset_done(&managed->found);
 	free(managed->indexes);

@@ -109,10 +109,11 @@ struct db_managed {
 	struct bitset dirty; /* nodes whose manager has to be determined again */
 	struct bitset
 		depending; /* nodes whose manager is an expression, and so may depend on any attribute */
-	struct bitset changed; /* for db_managed_changed() */
-	bool asked;	       /* db_managed_changed() was called */
-	struct bitset touched; /* for db_touched() */
-	bool touched_asked;
+	struct bitset changed;		  /* for db_managed_changed() */
+	bool asked;			  /* db_managed_changed() was called */
+	struct bitset touched;		  /* since the last db_touched() */
+	struct bitset unread[DB_READERS]; /* touched before that */
+	bool touched_asked[DB_READERS];
 	struct bitset urgent; /* for db_touched_urgently() */
 	struct bitset found;  /* what db_managed_by() returned */
 	uint32_t *indexes;    /* of each node that has a manager, in the nodes of that manager */
@@ -146,6 +147,7 @@ struct db {
 	size_t n_items, n_orphans, n_invalid_items, n_clear;
 	int64_t revision;
 	uint64_t changes;
+	uint64_t group_changes;
 	uint64_t groups_epoch; /* changes when a group is created or deleted */
 	uint64_t mark;
 	struct db_order *order;

@@ -8,5 +8,6 @@ agent_libagent_a_SOURCES += \
 	%D%/db_read.c \
 	%D%/db_table.c %D%/db_table.h \
 	%D%/db_value.c \
+	%D%/deployment.c %D%/deployment.h \
 	%D%/keys.h \
 	%D%/placeholders.h

@@ -34,6 +34,7 @@
 #define KEY_EDITS     "edits/"
 #define KEY_PRESENCE  "presence/"
 #define KEY_INCIDENTS "incidents/"
+#define KEY_REPORTS   "reports/"
 
 #define KEY_REKEY	  "rekey/"
 #define KEY_REKEY_STATE	  KEY_REKEY "state"

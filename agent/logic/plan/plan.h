@@ -27,6 +27,7 @@
 
 #include "base/err.h"
 #include "model/db.h"
+#include "model/deployment.h"
 
 struct backup;
 struct history_entry;
@@ -133,6 +134,9 @@ const struct history_entry *plan_history(const struct plan *plan); /* NULL: none
 /* The change is one of an installing node. It may wait a moment, to share a transaction with those of other nodes. */
 void plan_set_deferrable(struct plan *plan);
 bool plan_is_deferrable(const struct plan *plan);
+/* For a plan of plan_new_node_set(): it is a report of this deployment, and fails if that has been superseded. */
+void plan_set_deployment(struct plan *plan, struct deployment deployment);
+bool plan_is_superseded(const struct plan *plan);
 /* Wipes the secrets. No unit may be in flight. NULL is fine. */
 void plan_free(struct plan *plan);
 DEFINE_CLEANUP(struct plan *, plan_free)

@@ -8,10 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define APIKEY_HASH   "crypted.selfapikey"
-#define APIKEY_ARMED  "deployment.apiarmed"
-#define APIKEY_SEALED "deployment.sealedapikey"
-#define APIKEY_TOKEN  "secret.selfapiarmtoken"
+#include "model/deployment.h"
 
 struct db;
 struct plan;

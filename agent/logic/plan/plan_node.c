@@ -20,8 +20,6 @@
 #include "noderange/noderange.h"
 #include "plan/plan_private.h"
 
-#define LOCK	"deployment.lock"
-#define PENDING "deployment.pendingprofile"
 /* In n1-n10000, the keys of n100 are between those of n10 and n11. From this job on, such a longer name comes too
  * late to be written by a transaction that is under way at the same time. */
 #define FIRST_DENSE_JOB 256
@@ -92,14 +90,23 @@ static int plan_node_check_lock(const struct node_change *s, const char *name)
 {
 	struct db_value lock;
 
-	if (!text_eq(name, PENDING) || (s->request->how == PLAN_VALUE && !*s->request->value))
+	if (!text_eq(name, DEPLOYMENT_PENDING) ||
+		(s->request->how == PLAN_VALUE && !*s->request->value))
 		return 0;
-	if (db_node_value(s->db, s->node, LOCK, &lock) && lock.kind == DB_PLAIN &&
+	if (db_node_value(s->db, s->node, DEPLOYMENT_LOCK, &lock) && lock.kind == DB_PLAIN &&
 		text_eq(lock.text, "locked"))
 		return err_set(s->err, -EINVAL,
 			"Request to set deployment for a node that has locked deployment");
-	plan_compare_key(s->db, s->unit, KEY_NODES, s->job->object, LOCK);
+	plan_compare_key(s->db, s->unit, KEY_NODES, s->job->object, DEPLOYMENT_LOCK);
 	return 0;
+}
+
+/* True: the request is that of nodedeploy. It may change no value of a node that is always armed, but has to supersede the
+ * reports of the former installation. */
+static bool plan_node_orders_deployment(const struct node_change *s, const char *name)
+{
+	return text_eq(name, DEPLOYMENT_PENDING) && *s->request->value && !s->plan->tracks &&
+	       plan_find_request(s->plan, DEPLOYMENT_STATE);
 }
 
 static int plan_node_set_one(struct node_change *s, const char *name)
@@ -129,7 +136,7 @@ static int plan_node_set_one(struct node_change *s, const char *name)
 	if (rc < 0)
 		return rc;
 	if (there && db_node_own(s->db, s->node, name, &own) &&
-		plan_value_same(s->plan, key, value, &own))
+		plan_value_same(s->plan, key, value, &own) && !plan_node_orders_deployment(s, name))
 		return 0;
 	if (s->request->how == PLAN_UNSET && db_node_value(s->db, s->node, name, &own))
 		return 0;
@@ -148,7 +155,7 @@ static bool plan_node_on_attribute(const char *name, const struct db_value *valu
 		return true;
 	attribute = attribute_find(name);
 	/* a pattern never changes these, which have commands of their own */
-	if (!attribute || attribute->kind == ATTRIBUTE_INTEGER || text_eq(name, LOCK))
+	if (!attribute || attribute->kind == ATTRIBUTE_INTEGER || text_eq(name, DEPLOYMENT_LOCK))
 		return true;
 	s->matched = true;
 	s->rc = plan_node_set_one(s, name);
@@ -191,6 +198,35 @@ static int plan_node_set(struct node_change *s)
 	return WORK_UNIT;
 }
 
+static int plan_node_report(struct node_change *s)
+{
+	static const char *const fence[] = {
+		APIKEY_HASH, APIKEY_ARMED, DEPLOYMENT_PENDING, DEPLOYMENT_STAGED};
+	struct plan *plan = s->plan;
+
+	plan->superseded = !deployment_continues(deployment_of(s->db, s->node), plan->deployment);
+	for (size_t i = 0; i < plan->n_requests; i++) {
+		if (!deployment_accepts(
+			    s->db, s->node, plan->requests[i].name, plan->requests[i].value))
+			plan->superseded = true;
+	}
+	if (plan->superseded)
+		return err_set(s->err, -ESTALE, DEPLOYMENT_SUPERSEDED);
+	for (size_t i = 0; i < ARRAY_SIZE(fence); i++)
+		plan_compare_key(s->db, s->unit, KEY_NODES, s->job->object, fence[i]);
+	return plan_node_set(s);
+}
+
+void plan_set_deployment(struct plan *plan, struct deployment deployment)
+{
+	plan->deployment = deployment;
+}
+
+bool plan_is_superseded(const struct plan *plan)
+{
+	return plan->superseded;
+}
+
 /* The length of the start, before any digit, of the plan's first name. */
 static size_t plan_node_stem(const struct plan *plan)
 {
@@ -230,7 +266,7 @@ static int plan_node_work(
 	struct node_change s = {.plan = plan, .db = db, .job = job, .unit = unit, .err = err};
 
 	if (db_node_find(db, job->object, &s.node))
-		return plan_node_set(&s);
+		return plan->deployment.identity ? plan_node_report(&s) : plan_node_set(&s);
 	if (job->number >= 0)
 		return plan_node_create(&s);
 	return err_set(err, -ENOENT, "node %s no longer exists", job->object);
@@ -246,7 +282,7 @@ static bool plan_depends_on_node(const struct plan *plan)
 		const struct plan_request *request = &plan->requests[i];
 
 		if (!request->attribute || request->how == PLAN_PREPEND ||
-			request->how == PLAN_REMOVE || text_eq(request->name, PENDING))
+			request->how == PLAN_REMOVE || text_eq(request->name, DEPLOYMENT_PENDING))
 			return true;
 	}
 	return false;
@@ -344,8 +380,8 @@ int plan_new_node_lock(struct plan **ret, const struct db *db, struct plan_piece
 		return err_set(err, -EINVAL, "Bad Request - No action to take, noderange is empty");
 	plan->requests = xcalloc(1, sizeof(*plan->requests));
 	plan->n_requests = 1;
-	plan_request_init_value(plan->requests, LOCK, word);
-	rc = plan_request_value(plan->requests, LOCK, &value, err);
+	plan_request_init_value(plan->requests, DEPLOYMENT_LOCK, word);
+	rc = plan_request_value(plan->requests, DEPLOYMENT_LOCK, &value, err);
 	if (rc < 0)
 		return plan_bad(err);
 	*ret = TAKE(plan);

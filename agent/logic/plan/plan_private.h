@@ -230,6 +230,8 @@ struct plan {
 	void (*release_history)(struct history_entry *entry);
 	struct plan_names notes;
 	bool deferrable;
+	struct deployment deployment; /* of a report; else zeroed */
+	bool superseded;
 	bool tracks; /* plan_track() */
 	plan_same_secret_fn *same_secret;
 	void *same_secret_arg;

@@ -276,6 +276,23 @@ void status_add_attention(struct status *s, json *answer)
 	json_set_str(answer, "health", g.verdict.health);
 }
 
+bool status_is_common(struct status *s, enum finding_id id)
+{
+	CLEANUP(gather_done) struct gather g = {0};
+
+	if (!s->reported[id])
+		return false;
+	status_decide(s, &g);
+	for (size_t i = 0; i < g.findings.n; i++) {
+		const struct finding *finding = &g.findings.at[i];
+
+		if (text_eq(finding->id, finding_rows[id].id) &&
+			!text_eq(finding->member, g.facts.name))
+			return true;
+	}
+	return g.facts.n_members == 1;
+}
+
 char *status_unwritable(struct status *s)
 {
 	CLEANUP(gather_done) struct gather g = {0};

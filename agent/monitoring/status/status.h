@@ -34,6 +34,8 @@ void status_changed(struct status *status);
 
 /* Raises the finding of a row with findings_reported, until the next call for it. Copies detail; NULL: it is over. */
 void status_report(struct status *status, enum finding_id id, const char *detail);
+/* True: that finding is raised here, and also on another member if there is one. */
+bool status_is_common(struct status *status, enum finding_id id);
 /* What is compared with the other members, as in struct member_facts. Copies both; NULL: not known. */
 void status_set_installation(struct status *status, const char *pyghmi, const char *site);
 

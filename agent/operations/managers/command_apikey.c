@@ -6,12 +6,15 @@
  * Confluent would check the token, store the hash and remove the token in three steps, so two members could both accept
  * it. Here the steps are those of apikey/apikey.h: the hash, the barrier, and a transaction that uses the token up if the hash
  * is still this one. stored is false if another key has won, or if the barrier took too long; the node then keeps its token.
+ *
+ * The bridge may have held the request. It adds `deployment` (model/deployment.h), and `deadline` on CLOCK_BOOTTIME.
  */
 #include "config.h"
 #include "command/command.h"
 
 #include "barrier/barrier.h"
 #include "base/text.h"
+#include "bridge/message.h"
 #include "command/env.h"
 #include "command/row_stream.h"
 #include "identity/runtime.h"
@@ -27,8 +30,10 @@
 struct apikey {
 	const char *node, *hash; /* in the message */
 	usec_t deadline;
+	struct deployment deployment;
+	int64_t revision; /* of the hash */
 	struct barrier_wait *wait;
-	bool everywhere; /* all confluents have the hash */
+	bool everywhere; /* the confluents of the node's servers have the hash */
 };
 
 static void apikey_done(void *work)
@@ -47,6 +52,14 @@ static void apikey_reply(struct command *cmd, bool stored)
 }
 
 static void apikey_write(struct command *cmd);
+static void apikey_wait(struct command *cmd);
+
+static bool apikey_is_late(const struct command *cmd)
+{
+	const struct apikey *key = cmd->work;
+
+	return loop_now(cmd->env->rt->loop) >= key->deadline;
+}
 
 static void apikey_on_barrier(bool complete, void *arg)
 {
@@ -55,10 +68,21 @@ static void apikey_on_barrier(bool complete, void *arg)
 
 	key->wait = NULL;
 	key->everywhere = complete;
-	if (complete && loop_now(cmd->env->rt->loop) < key->deadline)
+	if (apikey_is_late(cmd))
+		apikey_reply(cmd, false);
+	else if (complete)
 		apikey_write(cmd);
 	else
-		apikey_reply(cmd, false);
+		command_later(cmd, apikey_wait);
+}
+
+/* A server that has failed drops out only after more than one timeout of the barrier. */
+static void apikey_wait(struct command *cmd)
+{
+	struct apikey *key = cmd->work;
+
+	key->wait = barrier_wait_for_node(
+		cmd->env->parts->barrier, key->revision, key->node, apikey_on_barrier, cmd);
 }
 
 static void apikey_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
@@ -72,8 +96,8 @@ static void apikey_on_written(struct command *cmd, int rc, const char *why, stru
 		apikey_reply(cmd, key->everywhere);
 	} else {
 		plan_outcome(plan, &outcome);
-		key->wait = barrier_wait_for_node(cmd->env->parts->barrier, outcome.revision,
-			key->node, apikey_on_barrier, cmd);
+		key->revision = outcome.revision;
+		apikey_wait(cmd);
 	}
 }
 
@@ -90,13 +114,15 @@ static void apikey_write(struct command *cmd)
 	bool ours = found && db_node_own(db, node, APIKEY_HASH, &value) &&
 		    text_eq(value.text, key->hash);
 	bool token = found && db_node_value(db, node, APIKEY_TOKEN, &value) && value.len > 0;
+	bool superseded = found && key->deployment.identity &&
+			  !deployment_continues(deployment_of(db, node), key->deployment);
 
 	if (!db)
 		command_fail(cmd, err.text);
-	else if (token && (ours || !key->everywhere))
+	else if (token && !apikey_is_late(cmd) && (ours || (!key->everywhere && !superseded)))
 		command_write(cmd, plan_new_apikey(db, node, &change), apikey_on_written);
 	else
-		apikey_reply(cmd, ours);
+		apikey_reply(cmd, ours && !token);
 }
 
 void command_apikey(struct command *cmd, const json *message)
@@ -110,6 +136,9 @@ void command_apikey(struct command *cmd, const json *message)
 	key = command_work(cmd, sizeof(*key), apikey_done);
 	key->node = node;
 	key->hash = hash;
-	key->deadline = loop_now(cmd->env->rt->loop) + TIMEOUT;
+	key->deployment = message_deployment(message);
+	key->deadline = message_number(message, "deadline");
+	if (!key->deadline)
+		key->deadline = loop_now(cmd->env->rt->loop) + TIMEOUT;
 	command_when_current(cmd, apikey_write);
 }

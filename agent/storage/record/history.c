@@ -21,8 +21,8 @@
 #include "io/clock.h"
 #include "model/keys.h"
 
-static const char *const folders[] = {
-	KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS, KEY_PRESENCE, KEY_INCIDENTS};
+static const char *const folders[] = {KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS,
+	KEY_PRESENCE, KEY_INCIDENTS, KEY_REPORTS};
 #define FOLDERS ARRAY_SIZE(folders)
 
 struct moved {

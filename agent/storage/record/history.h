@@ -5,7 +5,8 @@
  * A key is FOLDER/<time>-<seq>: the UTC time as 20261122T075036.123456Z, and a part that no other
  * writer uses. The kind decides the folder: history/ has leaders, moves and orders, removals/ the
  * removals of nodes, edits/ what commands have changed in the database, presence/ when members went
- * and returned, incidents/ when a guard has killed confluent, and changes/ the rest. A release
+ * and returned, incidents/ when a guard has killed confluent, reports/ the reports of
+ * nodes that were lost, and changes/ the rest. A release
  * warns of unknown kinds in the folders that it knows, and ignores the other folders. Each folder keeps its latest HISTORY_MAX entries, so many entries of one
  * do not displace those of another. Entries are shown in the order of their revisions, because
  * clocks differ.
@@ -69,14 +70,15 @@ enum history_kind {
 	HISTORY_SHUTDOWN, /* written by the member itself, before it goes */
 	HISTORY_OFFLINE,  /* written by the leader, like the next */
 	HISTORY_RETURNED,
-	HISTORY_KILLED,	 /* the member's confluent, by its guard */
-	HISTORY_REMOVED, /* nodes */
-	HISTORY_CHANGED, /* nodes, groups or accounts, by one command */
+	HISTORY_KILLED,	     /* the member's confluent, by its guard */
+	HISTORY_REPORT_LOST, /* of the nodes in the list HISTORY_NODES */
+	HISTORY_REMOVED,     /* nodes */
+	HISTORY_CHANGED,     /* nodes, groups or accounts, by one command */
 };
 #define HISTORY_KINDS (HISTORY_CHANGED + 1)
 /* The name in etcd and in replies: "leader", "failover", "drain-ordered", … */
 const char *history_kind_name(enum history_kind kind);
-/* KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS, KEY_PRESENCE or KEY_INCIDENTS. */
+/* One of the folders above, such as KEY_HISTORY. */
 const char *history_kind_folder(enum history_kind kind);
 
 /* The lists of HISTORY_CHANGED, with commas between their items. The item "..." stands for those that do not fit. */

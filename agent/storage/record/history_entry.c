@@ -50,6 +50,7 @@ static const struct {
 	[HISTORY_OFFLINE] = {"offline", KEY_PRESENCE},
 	[HISTORY_RETURNED] = {"returned", KEY_PRESENCE},
 	[HISTORY_KILLED] = {"killed", KEY_INCIDENTS},
+	[HISTORY_REPORT_LOST] = {"report-lost", KEY_REPORTS},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 	[HISTORY_CHANGED] = {"changed", KEY_EDITS},
 };
@@ -356,7 +357,8 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 		rc = fields_read(object, entry_fields, &e, err);
 	if (rc == 0 && e.kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, &e, err);
-	if (rc == 0 && (e.kind == HISTORY_CHANGED || e.kind == HISTORY_RESTORED))
+	if (rc == 0 && (e.kind == HISTORY_CHANGED || e.kind == HISTORY_RESTORED ||
+			       e.kind == HISTORY_REPORT_LOST))
 		rc = history_entry_decode_lists(object, &e, err);
 	if (rc == 0)
 		rc = history_entry_decode_reason(object, &e.reason, err);

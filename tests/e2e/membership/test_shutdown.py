@@ -138,7 +138,8 @@ def test_consoles_are_closed_before_the_lease_ends(new_site, each_etcd, hangs):
     goes.has_consoles("n2")
     if hangs:
         goes.process("confluent").stop()
-        goes.process("confluent").expect_exit()
+    # The handover does not wait for the second after which the bridge would confirm the close.
+    goes.process("confluent").expect_exit()
     assert not goes.process("confluent").dead
     goes.agent.process.expected_exit = True
     goes.agent.process.signal(signal.SIGUSR1)

@@ -1,1 +1,2 @@
 UNIT_TESTS += %D%/test_handshake %D%/test_rules
+UNIT_TESTS += %D%/test_delays

@@ -17,6 +17,7 @@ static struct side {
 	int64_t applied, needed, asked;
 	json *needs; /* of the last question */
 	unsigned questions;
+	enum asker asker;
 	const char *other; /* NULL: no other member is active */
 } one, two;
 static unsigned ended;
@@ -38,11 +39,12 @@ static int64_t on_needed(void *arg)
 	return ((struct side *)arg)->needed;
 }
 
-static void on_asked(int64_t revision, const json *needs, bool patient, void *arg)
+static void on_asked(int64_t revision, const json *needs, enum asker asker, void *arg)
 {
 	struct side *side = arg;
 
-	ck_assert(patient);
+	ck_assert_int_ne(asker, ASKER_IMPATIENT);
+	side->asker = asker;
 	side->asked = revision;
 	side->questions++;
 	json_free(side->needs);
@@ -270,6 +272,35 @@ START_TEST(a_question_without_a_revision_is_refused)
 }
 END_TEST
 
+START_TEST(the_other_member_learns_whether_a_report_waits)
+{
+	struct barrier_wait *wait = barrier_wait_for_node(one.barrier, 10, "n1", on_done, NULL);
+
+	if (_i)
+		barrier_mark_report(wait);
+	run_until(two_is_asked);
+	ck_assert_int_eq(one.asker, ASKER_SELF);
+	ck_assert_int_eq(two.asker, _i ? ASKER_REPORT : ASKER_PATIENT);
+	ck_assert_str_eq(barrier_late_member(one.barrier, wait), "mgt2");
+}
+END_TEST
+
+START_TEST(a_poll_is_not_held_against_the_other_confluent)
+{
+	barrier_free(one.barrier);
+	one.barrier = barrier_new(&(struct barrier_config){.loop = loop,
+		.channel = members[MGT1].channel,
+		.kind = BARRIER_POLL,
+		.timeout = TTL,
+		.members = on_members,
+		.arg = &one});
+	two.applied = 10;
+	barrier_wait_for_member(one.barrier, 10, "mgt2", on_done, NULL);
+	assert_ends(true);
+	ck_assert_uint_eq(two.questions, 0);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("barrier/barrier");
@@ -287,6 +318,8 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, an_answer_does_not_count_for_a_node_that_the_question_lacked, 0, 2);
 	tcase_add_test(t, many_nodes_take_several_questions);
 	tcase_add_test(t, a_question_without_a_revision_is_refused);
+	tcase_add_loop_test(t, the_other_member_learns_whether_a_report_waits, 0, 2);
+	tcase_add_test(t, a_poll_is_not_held_against_the_other_confluent);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -193,6 +193,36 @@ START_TEST(the_question_of_another_member_is_not_passed_on)
 }
 END_TEST
 
+START_TEST(a_member_is_asked_only_for_the_waits_that_name_it)
+{
+	const char *only_two[] = {"mgt2", NULL}, *only_three[] = {"mgt3", NULL};
+	struct rounds_member *three;
+
+	add(0, 10);
+	waits[0].servers = only_three;
+	three = expect_ask("mgt3", 10);
+	expect(ROUNDS_IDLE);
+	now += ROUNDS_DETOUR;
+	add(1, 11);
+	waits[1].servers = only_two;
+	rounds_answered(expect_ask("mgt2", 11), true, now);
+	expect_complete(1);
+	expect(ROUNDS_IDLE);
+	ck_assert_int_eq(three->detour, 10);
+}
+END_TEST
+
+START_TEST(nobody_is_asked_while_the_own_confluent_lacks_the_revision)
+{
+	applied = 9;
+	add(0, 10);
+	expect(ROUNDS_IDLE);
+	ck_assert_ptr_null(rounds_late(&r, &waits[0]));
+	applied = 10;
+	ck_assert_ptr_eq(expect_ask("mgt2", 10), rounds_late(&r, &waits[0]));
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("barrier/rounds");
@@ -206,6 +236,8 @@ static Suite *make_suite(void)
 	tcase_add_test(t, a_late_member_is_asked_through_etcd_and_never_passed_over);
 	tcase_add_test(t, a_member_that_has_confirmed_meanwhile_is_not_overdue);
 	tcase_add_test(t, the_question_of_another_member_is_not_passed_on);
+	tcase_add_test(t, a_member_is_asked_only_for_the_waits_that_name_it);
+	tcase_add_test(t, nobody_is_asked_while_the_own_confluent_lacks_the_revision);
 	suite_add_tcase(s, t);
 	return s;
 }

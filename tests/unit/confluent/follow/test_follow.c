@@ -113,6 +113,11 @@ WRAP(int64_t, history_shutdown, void)
 	return 0;
 }
 
+WRAP(bool, servers_watch_is_deploying, void)
+{
+	return false;
+}
+
 WRAP(void, guard_kill, void)
 {
 	t.ends++;
@@ -213,9 +218,10 @@ static int64_t on_applied(void *arg UNUSED)
 	return follow_applied(follow);
 }
 
-static void on_asked(int64_t revision, const json *needs, bool patient, void *arg UNUSED)
+/* The waits of a test stand for the questions of other members. */
+static void on_asked(int64_t revision, const json *needs, enum asker asker UNUSED, void *arg UNUSED)
 {
-	follow_asked(follow, revision, needs, patient);
+	follow_asked(follow, revision, needs, ASKER_PATIENT);
 }
 
 static void on_done(bool complete, void *arg UNUSED)
@@ -227,6 +233,11 @@ static void on_done(bool complete, void *arg UNUSED)
 static void on_behind(bool behind, void *arg UNUSED)
 {
 	t.behind = behind;
+}
+
+static bool on_files_hang(void *arg UNUSED)
+{
+	return false;
 }
 
 static void on_time(void *arg)
@@ -274,8 +285,11 @@ static void set_up(void)
 	static const struct api_database database = {.read = on_read};
 	static const bool stopping = false;
 	static struct runtime rt = {.conf = &conf};
-	struct follow_config config = {
-		.rt = &rt, .stopping = &stopping, .behind = on_behind, .bridge_pid = &bridge_pid};
+	struct follow_config config = {.rt = &rt,
+		.stopping = &stopping,
+		.behind = on_behind,
+		.files_hang = on_files_hang,
+		.bridge_pid = &bridge_pid};
 
 	t = (struct scene){0};
 	fake_start(&client);
@@ -498,6 +512,17 @@ START_TEST(consoles_are_opened_again_when_their_former_manager_has_closed_its_ow
 }
 END_TEST
 
+START_TEST(a_bridge_that_hangs_is_killed_before_its_confluent_while_a_report_waits)
+{
+	t.hangs = true;
+	follow_asked(follow, store(), NULL, ASKER_REPORT);
+	pass(PERMIT_REPORT - S);
+	ck_assert(t.bridge_kills == 1 && t.ends == 0);
+	pass(2 * S);
+	ck_assert_uint_eq(t.ends, 1);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("follow: a confluent or bridge that is late");
@@ -514,6 +539,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, keys_wait_for_a_bridge_that_stalls);
 	tcase_add_loop_test(tcase,
 		consoles_are_opened_again_when_their_former_manager_has_closed_its_own, 0, 2);
+	tcase_add_test(
+		tcase, a_bridge_that_hangs_is_killed_before_its_confluent_while_a_report_waits);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

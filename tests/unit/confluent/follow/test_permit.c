@@ -106,9 +106,9 @@ START_TEST(a_member_that_is_removed_has_no_grace)
 }
 END_TEST
 
-START_TEST(while_nodes_are_armed_the_guard_enforces_the_end_of_serving)
+START_TEST(while_nodes_are_deployed_the_guard_enforces_the_end_of_serving)
 {
-	facts.bridge.deploying = true;
+	facts.deploying = true;
 	decide();
 	until(105 * S);
 	ck_assert_int_eq(allow_deadline(&permit.allow), 110 * S);
@@ -133,7 +133,7 @@ START_TEST(a_member_that_is_behind_stops_serving_before_the_others_go_on)
 	if (_i)
 		facts.stale_since = facts.now;
 	else
-		permit_asked(&permit, 11, true, facts.now);
+		permit_asked(&permit, 11, ASKER_PATIENT, facts.now);
 	decide();
 	ck_assert(permit.allow.serving);
 	ck_assert_int_lt(permit.wakeup, facts.lease_end);
@@ -168,10 +168,10 @@ START_TEST(a_new_run_without_a_lease_keeps_what_the_last_one_has_allowed)
 }
 END_TEST
 
-static void store_key(bool patient)
+static void store_key(enum asker asker)
 {
 	facts.cached = ++facts.bridge.revision;
-	permit_asked(&permit, facts.bridge.revision, patient, facts.now);
+	permit_asked(&permit, facts.bridge.revision, asker, facts.now);
 }
 
 /* True: confluent was ended before it had the key. */
@@ -179,7 +179,7 @@ static bool key_takes(usec_t time)
 {
 	bool ended;
 
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ended = after(time);
 	facts.bridge.applied = facts.bridge.revision;
 	return after(0) || ended;
@@ -189,7 +189,7 @@ START_TEST(confluent_3_is_ended_only_if_it_hangs_while_others_wait)
 {
 	facts.bridge.silent = facts.now;
 	ck_assert(!after(60 * S));
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(PERMIT_HANG - S / 2));
 	ck_assert_int_lt(permit.wakeup, facts.now + S);
 	ck_assert(after(permit.wakeup - facts.now));
@@ -249,7 +249,7 @@ START_TEST(a_standstill_within_a_long_lease_is_no_hang)
 	const bool members_wait = _i;
 
 	if (members_wait)
-		store_key(true);
+		store_key(ASKER_PATIENT);
 	else
 		facts.bridge.needs_watchdog = true;
 	facts.bridge.silent = facts.now;
@@ -262,9 +262,9 @@ END_TEST
 
 START_TEST(a_second_awaited_revision_keeps_its_deadline)
 {
-	store_key(false);
+	store_key(ASKER_IMPATIENT);
 	ck_assert(!after(S));
-	store_key(false);
+	store_key(ASKER_IMPATIENT);
 	facts.bridge.applied++;
 	ck_assert(!after(5 * S / 2));
 	ck_assert(after(S / 2));
@@ -273,11 +273,11 @@ END_TEST
 
 START_TEST(ending_confluent_for_an_older_member_begins_no_rest)
 {
-	store_key(false);
+	store_key(ASKER_IMPATIENT);
 	facts.needed = facts.bridge.revision;
 	ck_assert(!after(0));
 	ck_assert(after(3 * S));
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(S) && permit.allow.serving);
 }
 END_TEST
@@ -286,32 +286,32 @@ START_TEST(a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody)
 {
 	for (int i = 0; i < 14; i++)
 		ck_assert(!key_takes(2 * S) && !after(10 * S) && permit.allow.serving);
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(2 * S) && !permit.allow.serving && permit.allow.consoles);
 	/* this status may be older than the order */
 	facts.bridge.busy = false;
 	ck_assert(!after(0));
 	ck_assert_int_lt(permit.confirmed, facts.bridge.revision);
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(0));
 	facts.bridge.busy = true;
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(PERMIT_REST - S) && !permit.allow.serving);
 	ck_assert_int_eq(permit.confirmed, facts.bridge.revision);
 	ck_assert(!after(S) && !permit.allow.serving);
 	ck_assert_int_eq(permit.confirmed, facts.bridge.applied);
 	facts.bridge.applied = facts.bridge.revision;
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(0) && permit.allow.serving);
 }
 END_TEST
 
 START_TEST(waits_that_overlap_count_once)
 {
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	for (usec_t time = S; time <= PERMIT_SLOW; time += S) {
 		ck_assert(permit.allow.serving || time == S);
-		store_key(true);
+		store_key(ASKER_PATIENT);
 		facts.bridge.applied++;
 		ck_assert(!after(S));
 	}
@@ -328,7 +328,7 @@ END_TEST
 
 START_TEST(a_confluent_that_does_not_get_to_rest_is_ended)
 {
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	ck_assert(!after(PERMIT_SLOW) && !permit.allow.serving);
 	ck_assert(!after(PERMIT_SLOW - S));
 	ck_assert(after(S));
@@ -337,11 +337,97 @@ END_TEST
 
 START_TEST(the_time_without_a_lease_is_not_held_against_confluent)
 {
-	store_key(true);
+	store_key(ASKER_PATIENT);
 	until(facts.now + 10 * PERMIT_SLOW);
 	ck_assert(!after(S));
 	facts.bridge.applied = facts.bridge.revision;
 	ck_assert(!after(0) && permit.allow.serving);
+}
+END_TEST
+
+START_TEST(running_installers_are_answered_until_the_end_of_the_grace)
+{
+	facts.guard = _i ? PERMIT_GUARD_LOST : PERMIT_GUARD_ARMED;
+	until(105 * S);
+	ck_assert(!permit.allow.serving && allow_answering(&permit.allow, 165 * S - 1));
+	ck_assert(!allow_answering(&permit.allow, 165 * S));
+	until(165 * S);
+	ck_assert(!permit.allow.answering);
+}
+END_TEST
+
+START_TEST(the_short_deadline_holds_until_confluent_knows_that_nothing_is_deployed)
+{
+	facts.deploying = true;
+	decide();
+	facts.deploying = false;
+	facts.cached++;
+	decide();
+	ck_assert_int_eq(allow_deadline(&permit.allow), 110 * S);
+	facts.bridge.applied = facts.cached;
+	decide();
+	ck_assert_int_eq(allow_deadline(&permit.allow), 195 * S);
+}
+END_TEST
+
+START_TEST(a_pause_does_not_put_off_the_end_of_boot_offers)
+{
+	facts.deploying = facts.paused = true;
+	decide();
+	facts.bridge = (struct bridge_status){.state = BRIDGE_UNREACHABLE};
+	facts.safe_at = 108 * S;
+	until(108 * S);
+	ck_assert_int_eq(permit.sm.state, PERMIT_HOLDING);
+	ck_assert_int_eq(allow_deadline(&permit.allow), 110 * S);
+}
+END_TEST
+
+START_TEST(a_silenced_confluent_is_neither_killed_nor_waited_for)
+{
+	const struct bridge_status following = facts.bridge;
+
+	facts.deploying = true;
+	decide();
+	permit_silenced(&permit);
+	facts.bridge = (struct bridge_status){.state = BRIDGE_UNREACHABLE};
+	facts.bridge_silence = 10 * PERMIT_HANG;
+	permit_asked(&permit, ++facts.cached, ASKER_REPORT, facts.now);
+	ck_assert(!after(PERMIT_HANG) && !permit.allow.mute_by);
+	ck_assert_int_eq(permit.confirmed, facts.cached);
+	facts.bridge = following;
+	ck_assert(!after(S) && permit.allow.serving && permit.allow.mute_by);
+	ck_assert_int_eq(permit.confirmed, following.applied);
+}
+END_TEST
+
+START_TEST(a_confluent_without_a_leader_is_gone_before_a_report_is_answered)
+{
+	facts.bridge.state = _i ? BRIDGE_WAITING : BRIDGE_UNREACHABLE;
+	facts.bridge.applied = 0;
+	store_key(ASKER_REPORT);
+	ck_assert(!after(PERMIT_REPORT - S));
+	ck_assert(after(S));
+}
+END_TEST
+
+START_TEST(a_hang_for_which_only_this_member_waits_ends_in_no_kill)
+{
+	facts.bridge.silent = facts.now;
+	store_key(ASKER_SELF);
+	for (int i = 0; i < 100; i++)
+		ck_assert(!after(S));
+}
+END_TEST
+
+START_TEST(the_time_in_which_the_shared_files_hang_is_no_hang_of_confluent)
+{
+	facts.bridge.needs_watchdog = facts.files_hang = true;
+	facts.bridge.silent = facts.now;
+	store_key(ASKER_PATIENT);
+	ck_assert(!after(10 * PERMIT_HANG));
+	facts.files_hang = false;
+	ck_assert(!after(PERMIT_HANG - S));
+	ck_assert(after(S));
 }
 END_TEST
 
@@ -355,7 +441,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, without_a_grace_confluent_still_has_time_to_close);
 	tcase_add_test(tcase, the_grace_does_not_run_while_nobody_can_take_the_nodes);
 	tcase_add_test(tcase, a_member_that_is_removed_has_no_grace);
-	tcase_add_test(tcase, while_nodes_are_armed_the_guard_enforces_the_end_of_serving);
+	tcase_add_test(tcase, while_nodes_are_deployed_the_guard_enforces_the_end_of_serving);
 	tcase_add_test(
 		tcase, a_bridge_of_an_earlier_release_gets_the_grace_just_before_the_lease_ends);
 	tcase_add_loop_test(
@@ -376,6 +462,16 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, one_prompt_key_clears_the_account);
 	tcase_add_test(tcase, a_confluent_that_does_not_get_to_rest_is_ended);
 	tcase_add_test(tcase, the_time_without_a_lease_is_not_held_against_confluent);
+	tcase_add_loop_test(
+		tcase, running_installers_are_answered_until_the_end_of_the_grace, 0, 2);
+	tcase_add_test(
+		tcase, the_short_deadline_holds_until_confluent_knows_that_nothing_is_deployed);
+	tcase_add_test(tcase, a_pause_does_not_put_off_the_end_of_boot_offers);
+	tcase_add_test(tcase, a_silenced_confluent_is_neither_killed_nor_waited_for);
+	tcase_add_loop_test(
+		tcase, a_confluent_without_a_leader_is_gone_before_a_report_is_answered, 0, 2);
+	tcase_add_test(tcase, a_hang_for_which_only_this_member_waits_ends_in_no_kill);
+	tcase_add_test(tcase, the_time_in_which_the_shared_files_hang_is_no_hang_of_confluent);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

@@ -110,7 +110,7 @@ static bool has_arrived(const char *node, int64_t applied, int64_t awaited)
 
 static void setup(void)
 {
-	static const struct supply_config supply = {.open = on_open};
+	static const struct supply_config supply = {.member = "mgt1", .open = on_open};
 
 	db = db_new(1);
 	source = (struct view_source){.db = db, .supply = &supply, .accounts = accounts_new()};
@@ -264,6 +264,24 @@ START_TEST(a_secret_follows_when_it_can_be_opened)
 }
 END_TEST
 
+START_TEST(the_keys_of_a_pass_precede_the_groups_of_the_own_node)
+{
+	write_key("nodes/n0/groups", NULL);
+	write_key("nodes/mgt1/groups", "");
+	write_key("groups/service/noderange", "");
+	send_all();
+	for (unsigned i = 1; i < NODES; i++) {
+		CLEANUP(freep) char *key = xasprintf("nodes/n%u/crypted.selfapikey", i);
+
+		write_key(key, "$5$salt$hash");
+	}
+	write_key("nodes/mgt1/groups", "service");
+	send_all();
+	ck_assert(message_flag(find("put", "mgt1"), "urgent"));
+	ck_assert_ptr_eq(json_next(find("put", "mgt1")), find("complete", NULL));
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("follow/view");
@@ -278,6 +296,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, the_nodes_leave_a_group_before_the_next_complete);
 	tcase_add_test(tcase, a_request_waits_only_for_its_node);
 	tcase_add_test(tcase, a_secret_follows_when_it_can_be_opened);
+	tcase_add_test(tcase, the_keys_of_a_pass_precede_the_groups_of_the_own_node);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

@@ -8,6 +8,7 @@
 #include "bridge/bridge_private.h"
 #include "bridge/dialog.h"
 #include "bridge/message.h"
+#include "bridge/node_report.h"
 #include "conf/conf.h"
 #include "model/db.h"
 #include "tests/lib/test_clock.h"
@@ -120,9 +121,8 @@ static void set_up(void)
 	bridge = (struct bridge){.conf = &conf, .loop = api.loop, .member = xstrdup("mgt1")};
 	bridge.mirror = mirror_new("mgt1", "", &(struct hash_key){1, 2});
 	bridge.work = loop_defer_new(api.loop, on_work, &bridge);
-	bridge.answers = json_new_object();
 	bridge.allow.until = USEC_NEVER;
-	list_init(&bridge.commits);
+	commits_init(&bridge);
 	faults = "";
 	created = false;
 }
@@ -130,7 +130,6 @@ static void set_up(void)
 static void tear_down(void)
 {
 	commits_free(&bridge);
-	json_free(bridge.answers);
 	loop_defer_free(bridge.work);
 	mirror_free(bridge.mirror);
 	free(bridge.member);
@@ -205,15 +204,20 @@ static void on_time(void *arg)
 	loop_stop(arg);
 }
 
-START_TEST(a_write_that_the_barrier_does_not_confirm_is_no_success)
+static void pass(usec_t time)
 {
 	struct loop_timer *timer = loop_timer_new(api.loop, "test", on_time, api.loop);
 
-	call("set_node_attributes", "{'n1':{'deployment.profile':'x'}},false");
-	loop_timer_after(timer, 60 * USEC_PER_SEC);
+	loop_timer_after(timer, time);
 	ck_assert_int_eq(loop_run(api.loop, NULL), 0);
 	loop_timer_free(timer);
 	commits_work(&bridge);
+}
+
+START_TEST(a_write_that_the_barrier_does_not_confirm_is_no_success)
+{
+	call("set_node_attributes", "{'n1':{'deployment.profile':'x'}},false");
+	pass(60 * USEC_PER_SEC);
 	ck_assert_pstr_eq(exception(), "Exception");
 }
 END_TEST
@@ -224,6 +228,140 @@ START_TEST(the_write_of_a_confluent_that_has_left_is_not_answered)
 	commits_orphan(&bridge);
 	commits_work(&bridge);
 	ck_assert(bridge.n_commits == 0 && !json_first(bridge.answers));
+}
+END_TEST
+
+/* ---- reports of nodes ---- */
+
+#define GRACE	(60 * USEC_PER_SEC)
+#define ADDRESS "{'n1':{'deployment.client_ip':{'value':'10.0.0.9'}}},false"
+#define STAGED                                                                                     \
+	"{'n1':{'deployment.pendingprofile':{'value':''},'deployment.stagedprofile':{'value':'"    \
+	"el9'}}},false"
+
+static const char *stored(const char *attribute)
+{
+	struct db_value value;
+	uint32_t node;
+
+	ck_assert(db_node_find(fake.member.db, "n1", &node));
+	db_node_value(fake.member.db, node, attribute, &value);
+	return value.text;
+}
+
+static void send_view(void)
+{
+	uint32_t node;
+
+	ck_assert(db_node_find(fake.member.db, "n1", &node));
+	ck_assert_int_eq(mirror_put(bridge.mirror, MIRROR_NODES, "n1", "{}", 0), 0);
+	mirror_installer(bridge.mirror, "n1")->deployment = deployment_of(fake.member.db, node);
+}
+
+/* The node is installing, and the member's lease ends in a second. */
+static void begin_outage(void)
+{
+	const usec_t lease_end = loop_now(api.loop) + USEC_PER_SEC;
+
+	fake_put("nodes/n1/" DEPLOYMENT_PENDING, "el9");
+	fake_put("nodes/n1/" APIKEY_HASH, "$5$salt$first");
+	send_view();
+	fake.refusal = "Collective does not have quorum";
+	bridge.allow = (struct allow){
+		.until = lease_end, .answering = true, .consoles_until = lease_end + GRACE};
+}
+
+static void end_outage(void)
+{
+	fake.refusal = NULL;
+	bridge.allow.until = USEC_NEVER;
+	commits_work(&bridge);
+	loop_until(api.loop, is_written, NULL, "the end of the requests");
+}
+
+START_TEST(a_report_is_held_and_answered_when_it_is_stored)
+{
+	begin_outage();
+	call("set_node_attributes", STAGED);
+	pass(GRACE - USEC_PER_SEC);
+	ck_assert(!json_first(bridge.answers) && bridge.n_held == 1);
+	/* Neither a lock, nor a report at another member, nor a repetition supersedes it. */
+	fake_put("nodes/n1/" DEPLOYMENT_LOCK, "locked");
+	fake_put("nodes/n1/" DEPLOYMENT_STATE, "installing");
+	faults = "a";
+	end_outage();
+	ck_assert_str_eq(stored(DEPLOYMENT_STAGED), "el9");
+	pass(REPORT_ANSWER);
+	ck_assert(json_first(bridge.answers) && !exception() && !bridge.n_lost);
+}
+END_TEST
+
+START_TEST(a_report_is_given_up_with_the_grace)
+{
+	begin_outage();
+	call("set_node_attributes", STAGED);
+	ck_assert_int_eq(commits_work(&bridge), bridge.allow.consoles_until);
+	pass(GRACE);
+	ck_assert_pstr_eq(exception(), "Exception");
+	ck_assert_str_eq(json_text(json_first(json_first(bridge.lost))), "n1");
+}
+END_TEST
+
+static const struct {
+	const char *key, *value;
+} orders[] = {
+	{"nodes/n1/" APIKEY_ARMED, "once"},
+	{"groups/everything/" APIKEY_ARMED, "once"},
+	{"nodes/n1/" APIKEY_HASH, "$5$salt$second"},
+	{"nodes/n1/" DEPLOYMENT_PENDING, "el10"},
+	{"nodes/n1/" DEPLOYMENT_PENDING, "el9"},
+	{"nodes/n1/" DEPLOYMENT_PENDING, ""},
+};
+
+START_TEST(a_held_report_does_not_count_for_a_later_deployment)
+{
+	begin_outage();
+	call("set_node_attributes", _i % 2 ? STAGED : ADDRESS);
+	fake_put(orders[_i / 2].key, orders[_i / 2].value);
+	end_outage();
+	ck_assert_pstr_eq(exception(), "Exception");
+	ck_assert(!*stored(DEPLOYMENT_STAGED) && !*stored(DEPLOYMENT_CLIENT));
+	ck_assert_ptr_nonnull(json_get(bridge.lost, DEPLOYMENT_SUPERSEDED));
+}
+END_TEST
+
+START_TEST(a_deployment_between_the_two_writes_of_a_report_supersedes_it)
+{
+	const bool before_the_answer = _i;
+
+	begin_outage();
+	end_outage();
+	if (before_the_answer)
+		call("set_node_attributes", ADDRESS);
+	fake_put("nodes/n1/" APIKEY_ARMED, "once");
+	send_view();
+	if (!before_the_answer)
+		call("set_node_attributes", STAGED);
+	pass(REPORT_ANSWER);
+	ck_assert_pstr_eq(exception(), "Exception");
+	ck_assert_str_eq(stored(DEPLOYMENT_PENDING), "el9");
+}
+END_TEST
+
+START_TEST(the_reports_of_a_whole_cluster_take_no_connection_and_delay_no_other_write)
+{
+	uint32_t node;
+
+	begin_outage();
+	for (int i = 0; i < 10000; i++)
+		call("set_node_attributes", ADDRESS);
+	ck_assert(bridge.n_held == 10000 && !bridge.n_writing && !json_first(bridge.answers));
+	fake.refusal = NULL;
+	call("del_nodes", "['n2']");
+	ck_assert(!db_node_find(fake.member.db, "n2", &node));
+	bridge.allow.until = USEC_NEVER;
+	commits_work(&bridge);
+	ck_assert_uint_eq(bridge.n_writing, 32);
 }
 END_TEST
 
@@ -240,6 +378,14 @@ static Suite *make_suite(void)
 		tcase, a_write_is_repeated_while_a_restarted_agent_has_yet_to_renew_its_lease);
 	tcase_add_test(tcase, a_write_that_the_barrier_does_not_confirm_is_no_success);
 	tcase_add_test(tcase, the_write_of_a_confluent_that_has_left_is_not_answered);
+	tcase_add_test(tcase, a_report_is_held_and_answered_when_it_is_stored);
+	tcase_add_test(tcase, a_report_is_given_up_with_the_grace);
+	tcase_add_loop_test(tcase, a_held_report_does_not_count_for_a_later_deployment, 0,
+		2 * ARRAY_SIZE(orders));
+	tcase_add_loop_test(
+		tcase, a_deployment_between_the_two_writes_of_a_report_supersedes_it, 0, 2);
+	tcase_add_test(
+		tcase, the_reports_of_a_whole_cluster_take_no_connection_and_delay_no_other_write);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

@@ -175,7 +175,7 @@ static void setup(void)
 	put(MIRROR_MEMBERS, "mgt1", "{}");
 	put(MIRROR_MEMBERS, "mgt2", "{}");
 	put(MIRROR_GROUPS, "everything", "{}");
-	mirror_allow(m, true, true);
+	mirror_allow(m, true, MIRROR_SERVES);
 	load(false);
 	settle();
 }
@@ -240,7 +240,7 @@ START_TEST(a_node_is_compared_again_only_if_it_changes_during_its_call)
 	if (_i == 1)
 		put(MIRROR_NODES, "n1", "{" OTHER "}");
 	if (_i == 2)
-		mirror_allow(m, false, true);
+		mirror_allow(m, false, MIRROR_SERVES);
 	mirror_done(m, true);
 	ck_assert_int_eq(mirror_progress(m).idle, _i == 0);
 }
@@ -383,7 +383,7 @@ END_TEST
 START_TEST(a_deferred_console_closes_with_the_others)
 {
 	inherit_consoles(3);
-	mirror_allow(m, false, true);
+	mirror_allow(m, false, MIRROR_SERVES);
 	ck_assert_uint_eq(nodes_in_next_call(), 3);
 }
 END_TEST
@@ -391,7 +391,7 @@ END_TEST
 START_TEST(a_deferred_console_that_was_closed_stays_closed)
 {
 	inherit_consoles(3);
-	mirror_allow(m, false, true);
+	mirror_allow(m, false, MIRROR_SERVES);
 	settle();
 	now += MIRROR_LOGIN;
 	settle();
@@ -416,11 +416,11 @@ START_TEST(an_armed_node_is_the_first_that_is_no_longer_served)
 	ck_assert(!mirror_has_armed(m));
 	put(MIRROR_NODES, "n700", "{\"deployment.apiarmed\":{\"value\":\"once\"}}");
 	settle();
-	mirror_allow(m, true, false);
-	ck_assert(mirror_has_armed(m) && !mirror_progress(m).armed_switched);
+	mirror_allow(m, true, MIRROR_MUTE);
+	ck_assert(mirror_has_armed(m) && !mirror_progress(m).deploying_switched);
 	ck_assert(step() && step());
 	ck_assert(message_flag(confluent, "nodes/n700/crypted.selfapikey/hashvalue"));
-	ck_assert(mirror_progress(m).armed_switched && !mirror_progress(m).switched);
+	ck_assert(mirror_progress(m).deploying_switched && !mirror_progress(m).switched);
 	put(MIRROR_NODES, "n700", NULL);
 	ck_assert(!mirror_has_armed(m));
 }
@@ -430,7 +430,7 @@ START_TEST(without_consoles_only_own_nodes_lose_theirs)
 {
 	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
 	put(MIRROR_NODES, "n2", "{" OTHER "," IPMI "}");
-	mirror_allow(m, false, true);
+	mirror_allow(m, false, MIRROR_SERVES);
 	settle();
 	ck_assert_str_eq(value("n1", "console.method"), MIRROR_CLOSED);
 	ck_assert_str_eq(value("n2", "console.method"), "ipmi");
@@ -710,7 +710,7 @@ START_TEST(every_queue_has_its_turn_while_somebody_always_waits)
 	during_call = put_awaited_and_bulk;
 	put(MIRROR_NODES, "member", "{\"groups\":[]}");
 	put(MIRROR_GROUPS, "g", NULL);
-	mirror_allow(m, false, true);
+	mirror_allow(m, false, MIRROR_SERVES);
 	written = revision;
 	ck_assert(!mirror_progress(m).switched);
 	for (calls = 0; mirror_progress(m).applied < written; steps(1)) {
@@ -846,7 +846,8 @@ START_TEST(random_histories_converge)
 		if (r % 16 < 5) {
 			put_random();
 		} else if (r % 16 == 6) {
-			mirror_allow(m, r & 256, r & 512);
+			mirror_allow(
+				m, r & 256, (enum mirror_service)(r / 512 % (MIRROR_SERVES + 1)));
 		} else if (r % 16 == 7 && r % 5 == 0) {
 			load(r & 256);
 			/* a load without nodes leaves them missing for a while */
@@ -864,7 +865,7 @@ START_TEST(random_histories_converge)
 	drop = 0;
 	during_call = NULL;
 	now += MIRROR_HANDOVER;
-	mirror_allow(m, true, true);
+	mirror_allow(m, true, MIRROR_SERVES);
 	settle();
 	for (unsigned node = 0; node < ARRAY_SIZE(wanted); node++) {
 		CLEANUP(json_freep) json *entry = wanted[node] ? parse(wanted[node]) : NULL;
@@ -877,6 +878,51 @@ START_TEST(random_histories_converge)
 		free(TAKE(wanted[node]));
 	}
 	ck_assert_int_eq(mirror_progress(m).applied, revision);
+}
+END_TEST
+
+#define KEY "\"crypted.selfapikey\":{\"hashvalue\":\"$5$a$b\"}"
+
+static const struct {
+	const char *entry;
+	bool answered;
+} installers[] = {
+	{"{" KEY "}", true},
+	{"{" KEY ",\"deployment.apiarmed\":{\"value\":\"\"}}", true},
+	{"{" KEY ",\"deployment.apiarmed\":{\"value\":\"continuous\"}}", true},
+	{"{" KEY ",\"deployment.apiarmed\":{\"value\":\"once\"}}", false},
+	{"{" KEY ",\"secret.selfapiarmtoken\":{\"value\":\"token\"}}", false},
+	{"{}", false},
+};
+
+START_TEST(without_a_lease_only_a_node_that_keeps_its_key_is_answered)
+{
+	put(MIRROR_NODES, "n1", installers[_i].entry);
+	mirror_allow(m, true, MIRROR_ANSWERS);
+	settle();
+	ck_assert_str_eq(value("n1", "collective.managercandidates"), "n1");
+	ck_assert(message_flag(confluent, "nodes/n1/crypted.selfapikey/hashvalue") !=
+		  installers[_i].answered);
+	mirror_allow(m, true, MIRROR_MUTE);
+	settle();
+	ck_assert(message_flag(confluent, "nodes/n1/crypted.selfapikey/hashvalue"));
+}
+END_TEST
+
+START_TEST(a_node_that_confluent_has_as_pending_is_the_first_to_get_no_offer)
+{
+	const bool staged = _i;
+
+	put_nodes(10 * MIRROR_CALL_MAX, "{" OTHER "}");
+	put(MIRROR_NODES, "n700", "{\"deployment.pendingprofile\":{\"value\":\"el9\"}}");
+	settle();
+	if (staged)
+		put(MIRROR_NODES, "n700", "{\"deployment.pendingprofile\":{\"value\":\"\"}}");
+	mirror_allow(m, true, MIRROR_ANSWERS);
+	ck_assert(!mirror_progress(m).deploying_switched);
+	ck_assert(step() && step());
+	ck_assert_str_eq(value("n700", "collective.managercandidates"), "n700");
+	ck_assert(mirror_progress(m).deploying_switched && !mirror_progress(m).switched);
 }
 END_TEST
 
@@ -920,6 +966,10 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(tcase, a_node_is_shown_as_own_only_while_an_own_one_refers_to_it, 0, 3);
 	tcase_add_loop_test(tcase, a_borrowed_node_never_has_a_console_here, 0, 2);
 	tcase_add_loop_test(tcase, random_histories_converge, 0, 80 / SUITE_STEP);
+	tcase_add_loop_test(tcase, without_a_lease_only_a_node_that_keeps_its_key_is_answered, 0,
+		ARRAY_SIZE(installers));
+	tcase_add_loop_test(
+		tcase, a_node_that_confluent_has_as_pending_is_the_first_to_get_no_offer, 0, 2);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

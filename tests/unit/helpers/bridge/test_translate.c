@@ -20,7 +20,7 @@ static const struct {
 	{"set_node_attributes", "null,{'n1':{'info.note':'a{b}','id.index':{'value':3}}},false",
 		ATTRIBUTES("n1", "{'info.note':{'value':'a{b}'}}"), false},
 	{"set_node_attributes", "null,{'n1':{'deployment.state':'a\\u001b[1m\\n'}},false",
-		ATTRIBUTES("n1", "{'deployment.state':{'value':'a [1m\\n'}}"), true},
+		ATTRIBUTES("n1", "{'deployment.state':{'value':'a [1m\\n'}}"), false},
 	{"set_node_attributes", "null,{'n1':{'crypted.selfapikey':{'hashvalue':'$5$x'}}},false",
 		ATTRIBUTES("n1", "{'crypted.selfapikey':{'hashvalue':'$5$x'}}"), true},
 	{"set_node_attributes", "null,{'n1':{}},false", "", false},

@@ -272,21 +272,21 @@ START_TEST(touched_nodes_are_reported_once)
 	test_put(db, "nodes/n2/groups", "g");
 	test_put(db, "nodes/n3/groups", "");
 	n2 = number(db, "n2");
-	ck_assert(db_touched(db, &set));
+	ck_assert(db_touched(db, DB_READER_SUPPLY, &set));
 	ck_assert_uint_eq(bitset_count(&set), 3);
-	ck_assert(!db_touched(db, &set));
+	ck_assert(!db_touched(db, DB_READER_SUPPLY, &set));
 	ck_assert(bitset_empty(&set));
 	test_put(db, "nodes/n1/location.row", "a");
-	ck_assert(!db_touched(db, &set));
+	ck_assert(!db_touched(db, DB_READER_SUPPLY, &set));
 	ck_assert(bitset_has(&set, number(db, "n1")) && bitset_count(&set) == 1);
 	test_put(db, "groups/g/location.row", "b");
-	db_touched(db, &set);
+	db_touched(db, DB_READER_SUPPLY, &set);
 	ck_assert_uint_eq(bitset_count(&set), 2);
 	test_put(db, "groups/everything/location.row", "c");
-	db_touched(db, &set);
+	db_touched(db, DB_READER_SUPPLY, &set);
 	ck_assert_uint_eq(bitset_count(&set), 3);
 	test_drop(db, "nodes/n2/groups");
-	db_touched(db, &set);
+	db_touched(db, DB_READER_SUPPLY, &set);
 	ck_assert(bitset_has(&set, n2) && bitset_count(&set) == 1);
 }
 END_TEST
