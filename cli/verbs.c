@@ -428,6 +428,21 @@ const struct verb verbs[] = {
 		.run = run_dump,
 	},
 	{
+		.name = "undo",
+		.group = GROUP_REPAIR,
+		.args = "[REVISION]",
+		.max = 1,
+		.help = "Take back a command that changed nodes or groups",
+		.details = "REVISION is one that collective history --changes shows; the default is your latest command",
+		.options =
+			{
+				{0, "dry-run", .help = "Show what would change, and write nothing"},
+				{'y', "yes", .help = "Do not ask for confirmation"},
+				{0, "json", .help = "Print one line of JSON"},
+			},
+		.run = run_undo,
+	},
+	{
 		.name = "restore",
 		.group = GROUP_REPAIR,
 		.args = "DIR | SNAPSHOT",

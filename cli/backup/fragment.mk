@@ -11,4 +11,5 @@ cli_libcli_a_SOURCES += \
 	%D%/restore_repair.c %D%/restore_repair.h \
 	%D%/restore_upload.c %D%/restore_upload.h \
 	%D%/restore_view.c %D%/restore_view.h \
-	%D%/snapshot.c %D%/snapshot.h
+	%D%/snapshot.c %D%/snapshot.h \
+	%D%/undo.c

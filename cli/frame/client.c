@@ -39,7 +39,7 @@ struct client {
 	bool streams; /* the timeout is for each wait, not for the whole answer */
 	int version;  /* of the protocol, in the greeting */
 	bool any_version;
-	bool greeted, exact;
+	bool greeted, exact, with_revision;
 	bool silent;	     /* it shows no progress */
 	unsigned extensions; /* see OLD_EXTENSIONS */
 	struct buf in;
@@ -537,6 +537,11 @@ void client_set_exact(struct client *c, bool exact)
 	c->exact = exact;
 }
 
+void client_set_with_revision(struct client *c, bool with_revision)
+{
+	c->with_revision = with_revision;
+}
+
 int client_request(struct client *c, const char *operation, const char *path, json *parameters,
 	client_frame_fn *on_frame, void *arg, json **ret_done, struct err *err)
 {
@@ -550,6 +555,8 @@ int client_request(struct client *c, const char *operation, const char *path, js
 		json_set(request, "parameters", parameters);
 	if (c->exact && !reads)
 		json_set_bool(request, "exact", true);
+	if (c->with_revision && !reads)
+		json_set_bool(request, "with_revision", true);
 	client_set_deadline(c, reads ? CLIENT_READ_TIMEOUT : CLIENT_WRITE_TIMEOUT);
 	progress_begin();
 	rc = client_send_message(c, request, err);

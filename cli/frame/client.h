@@ -57,6 +57,8 @@ int client_request(struct client *c, const char *operation, const char *path, js
 	client_frame_fn *on_frame, void *arg, json **ret_done, struct err *err) MUST_CHECK;
 /* Asks that answers to changes name only what was really changed. An agent of release 0.3.0 ignores it. */
 void client_set_exact(struct client *c, bool exact);
+/* Asks that they begin with a frame {"revision":…}. An agent before 0.6.0 ignores it. */
+void client_set_with_revision(struct client *c, bool with_revision);
 /* True: the other end is confluent itself, not the agent. */
 bool client_is_confluent(const struct client *c);
 /* True: this text of /proc/PID/cgroup is that of a process in confluent.service. */

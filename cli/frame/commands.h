@@ -29,6 +29,7 @@ int run_rekey(struct call *call);
 int run_rescue(struct call *call);
 int run_dump(struct call *call);
 int run_restore(struct call *call);
+int run_undo(struct call *call);
 int run_snapshot(struct call *call);
 int run_migrate(struct call *call);
 int run_pause(struct call *call);

@@ -110,6 +110,7 @@ bool session_request(struct session *s, const char *operation, const char *path,
 
 	if (rc == 0) {
 		client_set_exact(s->client, s->json);
+		client_set_with_revision(s->client, s->with_revision);
 		rc = client_request(
 			s->client, operation, path, TAKE(parameters), on_frame, arg, &done, &err);
 		if (done && text_eq(operation, "retrieve") && !s->age_printed) {

@@ -16,7 +16,9 @@
 
 struct session {
 	struct call *call;
-	bool json; /* --json */
+	bool json;	    /* --json */
+	bool with_revision; /* see client_set_with_revision() */
+	int64_t revision;   /* of the last change; 0: not known */
 	struct client *client;
 	int status;
 	bool age_printed; /* a note that answers are old was printed */

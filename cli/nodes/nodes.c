@@ -6,9 +6,11 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/commands.h"
 #include "cli/frame/output.h"
 #include "cli/frame/session.h"
 #include "cli/nodes/assign.h"
@@ -76,6 +78,8 @@ static int nodes_on_report(const json *frame, void *arg)
 	session_warn(l->s, frame);
 	session_error(l->s, frame, "", false);
 	l->updated |= json_get(frame, "updated") != NULL;
+	if (json_get(frame, "revision"))
+		l->s->revision = answer_count(frame, "revision");
 	if (!name)
 		return 0;
 	shown = xasprintf("%s: %s", name, l->key);
@@ -181,11 +185,28 @@ int run_nodegroupdefine(struct call *call)
 	return session_done(&s);
 }
 
+/* A script gets no further line. */
+static struct session removal_begin(struct call *call)
+{
+	struct session s = session_of(call);
+
+	s.with_revision = isatty(fileno(call->err));
+	return s;
+}
+
+static int removal_end(struct session *s)
+{
+	fflush(s->call->out);
+	if (s->revision)
+		fprintf(s->call->err, "To undo: collective undo %lld\n", (long long)s->revision);
+	return session_done(s);
+}
+
 int run_nodegroupremove(struct call *call)
 {
 	CLEANUP(group_names_done) struct group_names groups = {NULL, 0};
 	struct listing l;
-	struct session s = session_of(call);
+	struct session s = removal_begin(call);
 
 	if (parse_groups(&s, &groups)) {
 		listing_begin(&l, &s, "deleted");
@@ -198,14 +219,14 @@ int run_nodegroupremove(struct call *call)
 		}
 		nodes_end_change(&l, ']');
 	}
-	return session_done(&s);
+	return removal_end(&s);
 }
 
 int run_noderemove(struct call *call)
 {
 	CLEANUP(freep) char *path = NULL;
 	struct listing l;
-	struct session s = session_of(call);
+	struct session s = removal_begin(call);
 
 	if (session_may_change(&s, call->args[0]))
 		path = session_path(&s, "/noderange/", call->args[0], "");
@@ -214,7 +235,7 @@ int run_noderemove(struct call *call)
 		session_request(&s, "delete", path, NULL, nodes_on_report, &l);
 		nodes_end_change(&l, ']');
 	}
-	return session_done(&s);
+	return removal_end(&s);
 }
 
 static void list_renamed(struct listing *l, const char *from, const char *to)

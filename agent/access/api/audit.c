@@ -30,8 +30,8 @@ static const char *const shown[] = {"attribute", "collective.manager",
 	"collective.managercandidates", "collective.preferredmanager", "deployment.apiarmed",
 	"deployment.lock", "deployment.pendingprofile", "deployment.profile", "file", "filename",
 	"groups", "identify", "level", "lock", "lost", "member", "mode", "module", "name",
-	"nextdevice", "node", "noderange", "nodes", "reason", "rename", "role", "server", "state",
-	"to", NULL};
+	"nextdevice", "node", "noderange", "nodes", "reason", "rename", "revision", "role",
+	"server", "state", "to", NULL};
 
 /* ---- confluent's writes ---- */
 

@@ -62,11 +62,24 @@ static void write_copy_notes(struct resource_request *request, const struct plan
 	write_add_texts(request->warnings[0], notes, n_notes);
 }
 
-static bool write_is_exact(const struct resource_request *request)
+static bool write_has_flag(const struct resource_request *request, const char *name)
 {
-	bool exact;
+	bool set;
 
-	return json_bool(api_request_message(request->req), "exact", &exact, NULL) == 0 && exact;
+	return json_bool(api_request_message(request->req), name, &set, NULL) == 0 && set;
+}
+
+/* For `collective undo`. After a failure the entry of history is written once more, and has another revision. */
+static void write_send_revision(
+	struct resource_request *request, const struct plan_outcome *outcome)
+{
+	json *frame;
+
+	if (!write_has_flag(request, "with_revision") || !outcome->revision || outcome->why)
+		return;
+	frame = json_new_object();
+	json_set_i64(frame, "revision", outcome->revision);
+	api_request_reply(request->req, frame);
 }
 
 /* Announces an exact answer, so that the client can distinguish it from that of an agent which ignores the flag. */
@@ -302,6 +315,7 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 					   : xstrdup(why);
 	audit_request(request->req, 500, request->failure);
 	trail_written(request->req, request->database, plan);
+	write_send_revision(request, &outcome);
 	request->n_changed = plan_changed_names(plan, &request->changed);
 	names = xcalloc(outcome.applied + 1, sizeof(*names));
 	if (group && outcome.applied > 0)
@@ -323,7 +337,7 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 		}
 	}
 	write_copy_notes(request, plan, n);
-	if (write_is_exact(request))
+	if (write_has_flag(request, "exact"))
 		write_copy_effects(request, plan, n);
 	resource_stream(
 		request, names, n, request->effects ? answer_exact : kinds[request->change].answer);
@@ -412,7 +426,7 @@ void resource_change(struct resource_request *request)
 		write_record(request, db, argument, plan);
 	if (rc == 0)
 		write_note_report(request, plan);
-	if (rc == 0 && write_is_exact(request))
+	if (rc == 0 && write_has_flag(request, "exact"))
 		plan_track(plan);
 	if (rc == -EAGAIN)
 		resource_again(request);

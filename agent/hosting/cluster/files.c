@@ -196,7 +196,7 @@ static char *make_config(
 	json_add_str(json_set(config, "log-outputs", json_new_array()), "stderr");
 	json_set_str(config, "log-level", "warn");
 	json_set_str(config, "auto-compaction-mode", "periodic");
-	json_set_str(config, "auto-compaction-retention", "1h");
+	json_set_str(config, "auto-compaction-retention", "24h");
 	json_set_number(config, "quota-backend-bytes", (int64_t)conf->etcd.quota << 20);
 	/* without a snapshot of raft the check at the start compares nothing */
 	json_set_number(config, "snapshot-count", CLUSTER_SNAPSHOT_COUNT);

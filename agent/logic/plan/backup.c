@@ -866,11 +866,19 @@ static const char *preview_shown(const char *text, bool hidden)
 	return hidden ? "********" : text;
 }
 
-/* Reports the attribute if its text in etcd would change. to NULL: it would be deleted. */
-static void preview_value(const struct comparison *c, const char *name, const char *to)
+char *backup_describe_change(const char *name, const char *from, const char *to)
 {
 	const struct attribute *attribute = attribute_find(name);
 	bool hidden = !attribute || attribute_hidden(attribute);
+
+	/* a key without a value that is deleted is one that the database could not use */
+	return xasprintf("%s: %s -> %s", name,
+		from || to ? preview_shown(from, hidden) : "(invalid)", preview_shown(to, hidden));
+}
+
+/* Reports the attribute if its text in etcd would change. to NULL: it would be deleted. */
+static void preview_value(const struct comparison *c, const char *name, const char *to)
+{
 	CLEANUP(buf_done) struct buf from = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
 	CLEANUP(freep) char *text = NULL;
 	const char *old = NULL;
@@ -881,9 +889,7 @@ static void preview_value(const struct comparison *c, const char *name, const ch
 		old = buf_cstr(&from);
 	if (old && text_eq(old, to))
 		return;
-	/* a key without a value that is deleted is one that the database could not use */
-	text = xasprintf("%s: %s -> %s", name, old || to ? preview_shown(old, hidden) : "(invalid)",
-		preview_shown(to, hidden));
+	text = backup_describe_change(name, old, to);
 	backup_report(c->backup, c->node ? "node" : "group", c->object->name, text);
 }
 

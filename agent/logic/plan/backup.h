@@ -51,6 +51,8 @@ enum backup_mode {
 /* The changes of a whole object; any other is "ATTRIBUTE: OLD -> NEW". */
 #define BACKUP_CREATED "created"
 #define BACKUP_DELETED "deleted"
+/* Returns such a text, without a hidden value; the caller frees it. NULL: the attribute is unset. */
+char *backup_describe_change(const char *attribute, const char *from, const char *to);
 
 /* With BACKUP_ADD only for an empty database. The state is what attribute_is_state() names. */
 struct backup_options {

@@ -19,4 +19,8 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_objects.h \
 	%D%/plan_restore.c \
 	%D%/plan_seal.c \
-	%D%/plan_unit.c
+	%D%/plan_undo.c \
+	%D%/plan_unit.c \
+	%D%/undo.c %D%/undo.h \
+	%D%/undo_decide.c \
+	%D%/undo_object.h

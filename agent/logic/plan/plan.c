@@ -20,6 +20,7 @@
 #include "plan/backup.h"
 #include "plan/plan_objects.h"
 #include "plan/plan_private.h"
+#include "plan/undo_object.h"
 #include "plan/plan_record.h"
 
 /* Jobs without a change that one call of plan_next() may skip; this takes a millisecond or two. */
@@ -51,6 +52,7 @@ void plan_free(struct plan *plan)
 	if (plan->history)
 		plan->release_history(plan->history);
 	backup_free(plan->backup);
+	undo_release(plan->undo);
 	plan_claiming_free(plan->claiming);
 	plan_names_done(&plan->notes);
 	noderange_names_done(&plan->range);

@@ -551,7 +551,7 @@ struct plan *plan_new_node_delete_names(const char *const *names, size_t n)
 	return plan;
 }
 
-static int plan_node_rename_work(struct plan *plan UNUSED, const struct db *db, struct job *job,
+int plan_node_rename_work(struct plan *plan UNUSED, const struct db *db, struct job *job,
 	struct unit *unit, struct err *err)
 {
 	uint32_t node, other;

@@ -184,6 +184,7 @@ struct plan_pieces {
 struct backup;
 struct claiming;
 struct plan_record_ops;
+struct undo;
 
 struct plan {
 	const struct plan_kind *kind;
@@ -223,6 +224,7 @@ struct plan {
 	int64_t numbers_above;		       /* see plan_numbers_above() */
 	int64_t first_number;		       /* 0: not assigned yet */
 	struct backup *backup;		       /* of a restore */
+	struct undo *undo;		       /* of plan_new_undo() */
 	struct claiming *claiming;	       /* of a claim */
 	const struct plan_record_ops *records; /* of plan_new_records() */
 	void *records_arg;
@@ -320,6 +322,10 @@ int plan_raw_text(const char *name, const struct db_value *value, struct buf *ou
  * node or group in the database. */
 int plan_copy_object(const struct db *db, const char *folder, const char *from, const char *to,
 	uint32_t number, struct unit *unit, struct err *err);
+
+/* As plan_kind.work: renames the node to job->to. */
+int plan_node_rename_work(struct plan *plan, const struct db *db, struct job *job,
+	struct unit *unit, struct err *err);
 
 /* For a new object: adds the condition that its prefix has no keys, or deletes stray keys that
  * somebody left there. */

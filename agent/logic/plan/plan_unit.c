@@ -29,6 +29,8 @@ void unit_free(struct unit *unit)
 		return;
 	for (chunk = unit->texts; chunk; chunk = next) {
 		next = chunk->next;
+		/* The unit of an undo has secrets in clear. */
+		mem_wipe(chunk, sizeof(*chunk) + chunk->used);
 		free(chunk);
 	}
 	free(unit->view.compares);

@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/command_dump.c \
 	%D%/command_restore.c \
 	%D%/command_snapshot.c \
+	%D%/command_undo.c \
 	%D%/dump_entry.c %D%/dump_entry.h \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
@@ -10,4 +11,6 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_snapshot.c %D%/restore_snapshot.h \
 	%D%/restore_summary.c %D%/restore_summary.h \
 	%D%/restore_trial.c %D%/restore_trial.h \
-	%D%/snapshot_contents.c %D%/snapshot_contents.h
+	%D%/snapshot_contents.c %D%/snapshot_contents.h \
+	%D%/undo_choice.c %D%/undo_choice.h \
+	%D%/undo_reader.c %D%/undo_reader.h

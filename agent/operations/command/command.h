@@ -135,7 +135,7 @@ bool command_applied(
 /* The operations. */
 command_fn command_invite, command_join, command_invitations, command_revoke, command_log;
 command_fn command_secret, command_rekey;
-command_fn command_dump, command_restore, command_snapshot;
+command_fn command_dump, command_restore, command_snapshot, command_undo;
 command_fn command_gencert, command_adopt, command_delete, command_resign;
 command_fn command_pause, command_resume, command_history, command_changes;
 command_fn command_show, command_show_status, command_watch, command_check;

@@ -471,6 +471,7 @@ static const struct operation {
 	{"snapshot", ANYWHERE | AUDITED | LIST, command_snapshot},
 	{"dump", ALONE | AUDITED, command_dump},
 	{"restore", ALONE | FOUNDS | AUDITED | DRY_RUN | STEPS, command_restore},
+	{"undo", ALONE | AUDITED | DRY_RUN, command_undo},
 	{"claim", AUDITED, command_claim},
 	{"nodes", READER, command_nodes},
 	{"candidates", READER, command_candidates},

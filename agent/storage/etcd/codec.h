@@ -150,6 +150,8 @@ void etcd_decode_error(struct etcd_error *ret, int status, const char *body, siz
 struct etcd_event {
 	bool deleted; /* then kv has only key and mod_revision */
 	struct etcd_kv kv;
+	struct etcd_kv
+		previous; /* if the watch asks for it; its key is NULL if there was none, or it is compacted */
 };
 
 struct etcd_watch_message {
@@ -184,7 +186,7 @@ struct etcd_range_request {
 int etcd_encode_range(struct buf *b, const struct etcd_range_request *request) MUST_CHECK;
 /* A stream with progress notifications; start_revision > 0. */
 int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void *end,
-	size_t end_len, int64_t start_revision) MUST_CHECK;
+	size_t end_len, int64_t start_revision, bool previous) MUST_CHECK;
 int etcd_encode_grant(struct buf *b, int64_t lease, int64_t ttl) MUST_CHECK;
 int etcd_encode_lease(struct buf *b, int64_t lease) MUST_CHECK; /* keepalive, revoke */
 int etcd_encode_authenticate(struct buf *b, const char *user, const char *password) MUST_CHECK;

@@ -63,7 +63,7 @@ int etcd_encode_range(struct buf *b, const struct etcd_range_request *r)
 }
 
 int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void *end,
-	size_t end_len, int64_t start_revision)
+	size_t end_len, int64_t start_revision, bool previous)
 {
 	int rc = buf_str(b, "{\"create_request\":{");
 
@@ -71,6 +71,8 @@ int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void
 		rc = codec_request_add_range(b, key, key_len, end, end_len);
 	if (!rc)
 		rc = add_i64(b, "start_revision", start_revision);
+	if (!rc && previous)
+		rc = buf_str(b, ",\"prev_kv\":true");
 	return rc ? rc : buf_str(b, ",\"progress_notify\":true}}");
 }
 

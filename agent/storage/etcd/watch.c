@@ -455,8 +455,8 @@ static void watch_open_stream(struct etcd_watch *watch)
 	size_t end_len;
 	CLEANUP(freep)
 	char *last = etcd_prefix_end(watch->prefix, strlen(watch->prefix), &end_len);
-	int rc = etcd_encode_watch(
-		&body, watch->prefix, strlen(watch->prefix), last, end_len, watch->start);
+	int rc = etcd_encode_watch(&body, watch->prefix, strlen(watch->prefix), last, end_len,
+		watch->start, watch->ops.previous);
 	struct etcd_http what = {
 		.path = "/watch",
 		.body = body.data,

@@ -39,6 +39,7 @@ struct etcd_watch_ops {
 	void (*event)(const struct etcd_event *event, void *arg);
 	void (*batch)(int64_t revision, void *arg);
 	void (*ended)(enum etcd_watch_end why, const char *text, void *arg);
+	bool previous; /* events have the former value of their key */
 };
 
 /* Watches every key that begins with prefix, from start_revision (> 0). */

@@ -334,6 +334,7 @@ static int history_take(struct history *h, const char *path, const struct etcd_k
 	}
 	memcpy(entry->key, path, strlen(path) + 1);
 	entry->revision = kv->mod_revision;
+	entry->created = kv->create_revision;
 	entry->listed = true;
 	entry->users = 1;
 	history_insert(h, entry);

@@ -102,6 +102,7 @@ struct history_entry {
 	struct list link;
 	char key[HISTORY_KEY_MAX]; /* relative to the prefix */
 	int64_t revision;	   /* of the last write */
+	int64_t created;	   /* the revision of the first one */
 	enum history_kind kind;
 	usec_t at;		   /* wall clock of the member that wrote it */
 	char by[NAME_MAX_LEN + 1]; /* that member */
@@ -120,7 +121,8 @@ struct history_entry {
 	char *lists[HISTORY_LISTS]; /* NULL: empty */
 	struct history_entry *
 		with; /* of a removal that is to be written: its HISTORY_CHANGED, held; NULL: none */
-	int64_t began; /* of a restore: it has written nothing up to this revision */
+	int64_t undoes; /* of an undo: the revision of the entry that it takes back */
+	int64_t began;	/* of a restore: it has written nothing up to this revision */
 	/* Of a failover: all former managers were shut down, so no hold-down begins. Of HISTORY_OFFLINE: the member was shut
 	 * down or drained. */
 	bool planned;

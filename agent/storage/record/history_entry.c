@@ -155,6 +155,8 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 	history_entry_set_reason(object, e->reason, ascii);
 	if (e->fence)
 		json_set_i64(object, "fence", e->fence);
+	if (e->undoes)
+		json_set_i64(object, "undoes", e->undoes);
 	if (e->kind == HISTORY_REMOVED) {
 		json_set_number(object, "nodes", e->nodes);
 		json_set_number(object, "requested", e->requested);
@@ -235,6 +237,7 @@ static const struct field entry_fields[] = {
 	FIELD(struct history_entry, batch, "batch", FIELD_STRING, FIELD_OPTIONAL),
 	FIELD(struct history_entry, fence, "fence", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, began, "began", FIELD_COUNT64, FIELD_OPTIONAL),
+	FIELD(struct history_entry, undoes, "undoes", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, planned, "planned", FIELD_BOOL, FIELD_OPTIONAL),
 	{NULL},
 };

@@ -340,7 +340,8 @@ static bool writer_batch_is_independent(const struct plan_unit *unit)
 }
 
 /* True if the unit may be added to what the batch has. */
-static bool writer_batch_takes(struct writer_batch *batch, const struct plan_unit *unit)
+static bool writer_batch_takes(
+	struct writer_batch *batch, const struct plan *plan, const struct plan_unit *unit)
 {
 	bool independent = writer_batch_is_independent(unit);
 
@@ -351,6 +352,9 @@ static bool writer_batch_takes(struct writer_batch *batch, const struct plan_uni
 		batch->closed |= !independent;
 		return true;
 	}
+	/* An undo takes all writes between two entries of history for those of the second one's command. */
+	if (plan_history(plan) && !plan_history(batch->parts[batch->n_parts - 1].job->plan))
+		return false;
 	for (size_t i = 0; i < batch->n && independent; i++)
 		independent = !text_eq(batch->units[i]->object, unit->object);
 	return independent;
@@ -774,7 +778,7 @@ static enum plan_step writer_job_fill(
 			plan_stop(job->plan, err.text);
 			continue;
 		}
-		if (!writer_batch_takes(batch, unit)) {
+		if (!writer_batch_takes(batch, job->plan, unit)) {
 			job->held = unit;
 			return PLAN_UNIT;
 		}

@@ -1,0 +1,64 @@
+/*
+ * struct undo: what one command has written, and how to take it back. Pure; secrets are in clear, and are wiped with it.
+ *
+ * Fill it with undo_add(), call undo_check() until it returns false, and write plan_new_undo() and then the renames of groups.
+ * Each key has three values: before the command, after it, and now.
+ *
+ *     now is       the undo
+ *     as before    has nothing to do, so it can be repeated
+ *     as after     writes the value of before
+ *     neither      keeps it, and names it. A node's groups are merged, and a manager that the leader has chosen counts as after
+ *
+ * Values are compared, not revisions, so that commands can be undone one after the other. Unlike a restore, which overwrites, the
+ * plan decides anew for each unit: what somebody changes during the undo is kept, too.
+ *
+ * No node is armed or unlocked, and no existing one gets a former key, neither by a value of its own nor through a group.
+ */
+#ifndef PLAN_UNDO_H
+#define PLAN_UNDO_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/macros.h"
+
+struct db;
+struct plan;
+struct undo;
+
+/* kind: "node" or "group". The text never has a hidden value. */
+typedef void undo_report_fn(const char *kind, const char *name, const char *text, void *arg);
+
+struct undo_env {
+	/* Returns the secret that is sealed for this key, for secret_free(); NULL: it can't be opened. */
+	char *(*open)(const char *key, const char *sealed, void *arg);
+	/* True: the transaction of this revision has moved nodes, as in a failover. */
+	bool (*moved)(int64_t revision, void *arg);
+	undo_report_fn *preview; /* as backup_options.preview */
+	void *arg;
+};
+
+enum undo_action { UNDO_NOTHING, UNDO_CREATE, UNDO_CHANGE, UNDO_DELETE, UNDO_ACTIONS };
+
+struct undo *undo_new(const struct undo_env *env);
+/* The plan may outlive its maker. From now on it calls nothing of the environment, and writes no further unit. NULL is fine. */
+void undo_free(struct undo *undo);
+
+/* A write of the command, in their order. key: below nodes/ or groups/. The values are etcd's; NULL: there is no such key.
+ * -E2BIG: there are too many objects. */
+int undo_add(struct undo *undo, const char *key, const char *before, const char *after,
+	int64_t revision) MUST_CHECK;
+/* Previews some objects. False: all are checked. The next call may be with another database. */
+bool undo_check(struct undo *undo, const struct db *db);
+struct plan *plan_new_undo(struct undo *undo);
+/* Returns the groups that have to get their former names, one by one; begin with *at = 0. False: there are no more. */
+bool undo_next_rename(
+	const struct undo *undo, size_t *at, const char **ret_from, const char **ret_to);
+
+/* These two tell of the check, or of the plan once that has run. */
+size_t undo_count(const struct undo *undo, bool node, enum undo_action action);
+/* Reports what was not taken back of one object after the other; begin with *at = 0. False: there are no more. */
+bool undo_next_kept(const struct undo *undo, size_t *at, undo_report_fn *fn, void *arg);
+
+#endif

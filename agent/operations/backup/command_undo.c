@@ -1,0 +1,498 @@
+/*
+ * undo: takes one command of the history back (plan/undo.h). docs/reference/protocol.md has the request and its answers.
+ *
+ * It waits until the cache has the latest command of any member, chooses the entry, loads the former collective keys on the
+ * worker thread, reads the command's writes from etcd, checks them in slices, and writes. From the first write on it continues
+ * when its client goes away.
+ */
+#include "config.h"
+#include "command/command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "backup/restore_report.h"
+#include "backup/restore_summary.h"
+#include "backup/undo_choice.h"
+#include "backup/undo_reader.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cluster/snapshot_keys.h"
+#include "command/env.h"
+#include "command/order_change.h"
+#include "command/row_stream.h"
+#include "conf/conf.h"
+#include "etcd/client.h"
+#include "identity/identity.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "io/worker.h"
+#include "member/member.h"
+#include "model/keys.h"
+#include "noderange/noderange_list.h"
+#include "plan/plan.h"
+#include "plan/plan_objects.h"
+#include "plan/undo.h"
+#include "record/history.h"
+#include "trust/keyset.h"
+
+#define CATCH_UP      (10 * USEC_PER_SEC)
+#define CATCH_UP_POLL (10 * USEC_PER_MSEC)
+#define CHANGES_BYTES ((size_t)256 << 10) /* a frame is sent when it has that many */
+
+/* The work of the worker thread. */
+struct loading {
+	char *config_dir;
+	struct keyset *keys;
+};
+
+struct undoing {
+	const char *label; /* in the message; NULL: the caller's latest command */
+	bool dry_run;
+	struct etcd_call *call;
+	usec_t deadline;
+	struct history_entry *target, *entry;
+	struct worker_job *job;
+	struct loading *loading; /* belongs to the job */
+	struct keyset *keys;
+	struct undo *undo;
+	struct undo_reader *reader;
+	json *changes; /* of a dry run, not sent yet */
+	size_t changes_bytes;
+	struct restore_summary *summary, *kept;
+	struct noderange_list nodes; /* that change */
+	size_t renamed, reported;
+	int64_t revision; /* of its last write; 0: there was none */
+};
+
+static void undo_done(void *work)
+{
+	struct undoing *u = work;
+
+	etcd_cancel(u->call);
+	worker_forget(u->job);
+	undo_reader_free(u->reader);
+	undo_free(u->undo);
+	keyset_free(u->keys);
+	json_free(u->changes);
+	restore_summary_free(u->summary);
+	restore_summary_free(u->kept);
+	noderange_list_done(&u->nodes);
+	if (u->target)
+		history_release(u->target);
+	if (u->entry)
+		history_release(u->entry);
+}
+
+static bool undo_has_time(const struct command *cmd, usec_t began)
+{
+	return loop_now(cmd->env->rt->loop) < began + COMMAND_SLICE;
+}
+
+/* ---- the answer ---- */
+
+/* With -ESTALE and -ENOENT the client looks for a snapshot instead. */
+static void undo_refuse(struct command *cmd, int rc, const char *why)
+{
+	const struct undoing *u = cmd->work;
+
+	if (rc == -ESTALE || (rc == -ENOENT && u->label)) {
+		json *gone = json_new_object();
+
+		if (u->target)
+			json_set_seconds(gone, "at", u->target->at);
+		command_send(cmd, "gone", gone);
+	}
+	command_fail(cmd, why);
+}
+
+/* "200 nodes are back, 1 group is removed"; the caller frees it. NULL: nothing was done. */
+static char *undo_status(const struct undo *undo)
+{
+	static const char *const results[UNDO_ACTIONS] = {
+		[UNDO_CREATE] = "back", [UNDO_CHANGE] = "changed back", [UNDO_DELETE] = "removed"};
+	CLEANUP(buf_done) struct buf text = BUF_INIT(1024);
+
+	for (enum undo_action action = UNDO_CREATE; action < UNDO_ACTIONS; action++) {
+		for (int node = 1; node >= 0; node--) {
+			const size_t n = undo_count(undo, node, action);
+
+			if (n)
+				(void)!buf_printf(&text, "%s%zu %s%s %s", text.len ? ", " : "", n,
+					node ? "node" : "group", n == 1 ? " is" : "s are",
+					results[action]);
+		}
+	}
+	return text.len ? buf_take(&text) : NULL;
+}
+
+static void undo_reply(struct command *cmd)
+{
+	const struct history *history = cmd->env->parts->history;
+	struct undoing *u = cmd->work;
+	CLEANUP(freep) char *label = undo_label(history, u->target);
+	CLEANUP(freep) char *text = undo_describe(u->target);
+	CLEANUP(freep) char *status = u->revision ? undo_status(u->undo) : NULL;
+	json *reply = command_status_json(status ? status : "nothing was changed");
+	json *command = json_set(reply, "command", history_to_json(u->target));
+	json *kept = json_set(reply, "kept", json_clone(restore_summary_lines(u->kept)));
+
+	json_set_str(command, "label", label);
+	json_set_str(command, "text", text);
+	json_set_seconds(command, "age", usec_max(clock_wall() - u->target->at, 0));
+	if (u->target->lists[HISTORY_USERS] || u->target->lists[HISTORY_USERGROUPS])
+		json_add_str(kept, "users and user groups: change them back with confetty");
+	json_set_bool(reply, "changed", u->revision);
+	if (u->revision) {
+		CLEANUP(freep) char *redo = NULL;
+
+		u->entry->revision = u->revision;
+		redo = undo_label(history, u->entry);
+		json_set_str(reply, "redo", redo);
+	}
+	if (u->changes)
+		command_send(cmd, "changes", TAKE(u->changes));
+	command_reply(cmd, reply);
+}
+
+static void undo_on_kept(const char *kind, const char *name, const char *text, void *arg)
+{
+	restore_summary_add(arg, kind, name, text);
+}
+
+static void undo_finish(struct command *cmd)
+{
+	const usec_t began = loop_now(cmd->env->rt->loop);
+	struct undoing *u = cmd->work;
+
+	while (undo_next_kept(u->undo, &u->reported, undo_on_kept, u->kept) ||
+		restore_summary_fold(u->kept)) {
+		if (!undo_has_time(cmd, began)) {
+			command_later(cmd, undo_finish);
+			return;
+		}
+	}
+	undo_reply(cmd);
+}
+
+/* ---- writing ---- */
+
+static void undo_rename_next(struct command *cmd);
+
+static void undo_fail_midway(struct command *cmd, const char *why)
+{
+	const struct undoing *u = cmd->work;
+	CLEANUP(freep) char *label = undo_label(cmd->env->parts->history, u->target);
+
+	command_failf(cmd, "%s; to complete the undo: collective undo %s", why, label);
+}
+
+static void undo_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	struct undoing *u = cmd->work;
+	struct plan_outcome outcome;
+
+	plan_outcome(plan, &outcome);
+	u->revision = MAX(u->revision, outcome.revision);
+	if (rc < 0) {
+		CLEANUP(freep) char *report = outcome.why ? plan_report(plan) : xstrdup(why);
+
+		undo_fail_midway(cmd, report);
+		return;
+	}
+	undo_rename_next(cmd);
+}
+
+static void undo_write(struct command *cmd, struct plan *plan)
+{
+	const struct undoing *u = cmd->work;
+
+	history_hold(u->entry);
+	plan_set_history(plan, u->entry, history_release);
+	command_write(cmd, plan, undo_on_written);
+}
+
+static void undo_rename_next(struct command *cmd)
+{
+	struct undoing *u = cmd->work;
+	struct err err = {""};
+	const struct db *db = command_db(cmd, &err);
+	const char *from, *to;
+	struct plan *plan;
+
+	if (!undo_next_rename(u->undo, &u->renamed, &from, &to))
+		undo_finish(cmd);
+	else if (!db || plan_new_group_rename(&plan, db, NULL, from, to, &err) < 0)
+		undo_fail_midway(cmd, err.text);
+	else
+		undo_write(cmd, plan);
+}
+
+static char *undo_fold_nodes(const struct undoing *u)
+{
+	CLEANUP(freep) const char **names = xcalloc(u->nodes.n + 1, sizeof(*names));
+
+	for (size_t i = 0; i < u->nodes.n; i++)
+		names[i] = noderange_list_name(&u->nodes, i);
+	return plan_fold(names, u->nodes.n, HISTORY_LIST_MAX);
+}
+
+/* The entry names the objects of the command, with old and new names exchanged. */
+static void undo_make_entry(struct command *cmd)
+{
+	static const enum history_list pairs[][2] = {
+		{HISTORY_NODES, HISTORY_NEW_NODES}, {HISTORY_GROUPS, HISTORY_NEW_GROUPS}};
+	struct undoing *u = cmd->work;
+	char *const *former = u->target->lists;
+	char **lists;
+
+	u->entry = command_entry(cmd, HISTORY_CHANGED, NULL, NULL);
+	u->entry->undoes = u->target->revision;
+	lists = u->entry->lists;
+	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+		const char *old = former[pairs[i][0]], *new = former[pairs[i][1]];
+
+		lists[pairs[i][0]] = xstrdup_null(new ? new : old);
+		lists[pairs[i][1]] = xstrdup_null(new ? old : NULL);
+	}
+	/* The members of a group inherit its change. Other nodes are named only if they change. */
+	if (!lists[HISTORY_GROUPS] && !lists[HISTORY_NEW_NODES] && u->nodes.n) {
+		free(lists[HISTORY_NODES]);
+		lists[HISTORY_NODES] = undo_fold_nodes(u);
+	}
+	lists[HISTORY_WHAT] = xasprintf("undo of revision %" PRId64, u->target->revision);
+}
+
+/* The lines are logged before the first write, so that an interrupted undo has them, too. */
+static void undo_begin_writing(struct command *cmd)
+{
+	const struct api_peer *peer = api_request_peer(cmd->req);
+	const struct undoing *u = cmd->work;
+	const json *line;
+
+	json_foreach (line, restore_summary_lines(u->summary))
+		log_info(LOG_AUDIT, "undo of revision %" PRId64 " (%s), asked by %s (%s)",
+			u->target->revision, json_text(line), peer->user, peer->name);
+	cmd->ends_with_client = cmd->endless = false;
+	undo_make_entry(cmd);
+	undo_write(cmd, plan_new_undo(u->undo));
+}
+
+/* ---- checking ---- */
+
+static char *undo_on_open(const char *key, const char *sealed, void *arg)
+{
+	const struct command *cmd = arg;
+	const struct undoing *u = cmd->work;
+	char *clear = NULL;
+	size_t len;
+
+	if (keyset_open(u->keys, key, sealed, strlen(sealed), &clear, &len, NULL) < 0 &&
+		seal_open(cmd->env->rt->identity->bundle, key, sealed, strlen(sealed), &clear, &len,
+			NULL) < 0)
+		return NULL;
+	return clear;
+}
+
+static bool undo_on_moved(int64_t revision, void *arg)
+{
+	const struct command *cmd = arg;
+	const struct history_entry *entry;
+
+	list_foreach (entry, history_list(cmd->env->parts->history), link) {
+		if (entry->created <= revision && revision <= entry->revision &&
+			(entry->n_counts || entry->kind == HISTORY_ASSIGNED))
+			return true;
+	}
+	return false;
+}
+
+static void undo_on_change(const char *kind, const char *name, const char *change, void *arg)
+{
+	struct command *cmd = arg;
+	struct undoing *u = cmd->work;
+	uint32_t number;
+
+	if (!u->dry_run) {
+		restore_summary_add_change(u->summary, kind, name, change);
+		if (text_eq(kind, "node"))
+			(void)!noderange_list_add(&u->nodes, name, strlen(name), &number);
+		return;
+	}
+	if (!u->changes)
+		u->changes = json_new_array();
+	json_add(u->changes, restore_report_change(kind, name, change));
+	u->changes_bytes += strlen(name) + strlen(change) + 64;
+	if (u->changes_bytes > CHANGES_BYTES) {
+		command_send(cmd, "changes", TAKE(u->changes));
+		u->changes_bytes = 0;
+	}
+}
+
+static void undo_check_some(struct command *cmd)
+{
+	const usec_t began = loop_now(cmd->env->rt->loop);
+	struct undoing *u = cmd->work;
+	struct err err = {""};
+	usec_t age;
+	const struct db *db = command_current_db(cmd->env, &age, &err);
+
+	if (command_congested(cmd, undo_check_some) || command_awaits_current(cmd, undo_check_some))
+		return;
+	if (!db) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	while (undo_check(u->undo, db) || restore_summary_fold(u->summary)) {
+		if (!undo_has_time(cmd, began)) {
+			command_later(cmd, undo_check_some);
+			return;
+		}
+	}
+	if (u->dry_run)
+		undo_finish(cmd);
+	else
+		undo_begin_writing(cmd);
+}
+
+/* ---- reading ---- */
+
+static void undo_on_read(int rc, const char *why, void *arg)
+{
+	if (rc < 0)
+		undo_refuse(arg, rc, why);
+	else
+		command_later(arg, undo_check_some);
+}
+
+static int loading_run(void *data, struct err *err UNUSED)
+{
+	struct loading *loading = data;
+
+	snapshot_keys_load(loading->config_dir, loading->keys);
+	return 0;
+}
+
+static void loading_drop(void *data)
+{
+	struct loading *loading = data;
+
+	keyset_free(loading->keys);
+	free(loading->config_dir);
+	free(loading);
+}
+
+static void undo_on_keys(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	struct undoing *u = cmd->work;
+
+	u->job = NULL;
+	if (command_refused(cmd, rc, why))
+		return;
+	u->keys = TAKE(u->loading->keys);
+	u->undo = undo_new(&(struct undo_env){.open = undo_on_open,
+		.moved = undo_on_moved,
+		.preview = undo_on_change,
+		.arg = cmd});
+	u->reader = undo_reader_new(cmd->env->parts->member, u->target, u->undo, undo_on_read, cmd);
+}
+
+static void undo_choose_target(struct command *cmd)
+{
+	const struct history *history = cmd->env->parts->history;
+	const struct runtime *rt = cmd->env->rt;
+	struct undoing *u = cmd->work;
+	struct history_entry *entry;
+	struct keyset *keys = NULL;
+	struct err err = {""};
+	int rc = undo_choose(history, u->label, api_request_peer(cmd->req)->user, &entry, &err);
+
+	if (rc == 0) {
+		history_hold(entry);
+		u->target = entry;
+		rc = undo_check_entry(history, entry, &err);
+	}
+	if (rc == 0)
+		rc = keyset_of_bundle(rt->identity->bundle, &keys, &err);
+	if (rc < 0) {
+		undo_refuse(cmd, rc, err.text);
+		return;
+	}
+	u->loading = xcalloc(1, sizeof(*u->loading));
+	*u->loading = (struct loading){xstrdup(rt->conf->paths.config_dir), keys};
+	u->job =
+		worker_submit(rt->worker, loading_run, u->loading, loading_drop, undo_on_keys, cmd);
+}
+
+/* ---- the latest command ---- */
+
+static void undo_on_poll(struct command *cmd, bool late UNUSED)
+{
+	const struct undoing *u = cmd->work;
+	const struct db *db = command_db(cmd, NULL);
+
+	if (db && db_revision(db) >= cmd->revision) {
+		command_waited(cmd);
+		undo_choose_target(cmd);
+	} else if (loop_now(cmd->env->rt->loop) >= u->deadline) {
+		command_fail(cmd,
+			"this member has not received the latest changes: see collective status");
+	} else {
+		loop_timer_after(cmd->deadline, CATCH_UP_POLL);
+	}
+}
+
+static void undo_on_entries(const struct etcd_result *result, void *arg)
+{
+	struct command *cmd = arg;
+	struct undoing *u = cmd->work;
+
+	u->call = NULL;
+	if (result->outcome != ETCD_OK) {
+		command_failf(cmd, "cannot read the history from etcd: %s", result->text);
+		return;
+	}
+	for (size_t i = 0; i < result->reply->n_kvs; i++)
+		cmd->revision = MAX(cmd->revision, result->reply->kvs[i].mod_revision);
+	u->deadline = loop_now(cmd->env->rt->loop) + CATCH_UP;
+	command_wait(cmd, undo_on_poll, CATCH_UP_POLL);
+}
+
+/* A cache that lacks the command of a moment ago would have the one before it undone. */
+static void undo_read_entries(struct command *cmd)
+{
+	struct member *member = cmd->env->parts->member;
+	struct undoing *u = cmd->work;
+	CLEANUP(freep) char *first = xasprintf("%s" KEY_CHANGES, member_prefix(member));
+	CLEANUP(freep) char *last = xasprintf("%s" KEY_EDITS, member_prefix(member));
+	struct etcd_range_request range = {
+		.key = first, .key_len = strlen(first), .keys_only = true};
+	CLEANUP(freep) char *end = etcd_prefix_end(last, strlen(last), &range.end_len);
+	struct err err = {""};
+	usec_t age;
+
+	range.end = end;
+	if (command_current_db(cmd->env, &age, &err))
+		u->call = etcd_range(member_etcd(member), &range, NULL, undo_on_entries, cmd);
+	else
+		command_fail(cmd, err.text);
+}
+
+void command_undo(struct command *cmd, const json *message)
+{
+	struct undoing *u = command_work(cmd, sizeof(*u), undo_done);
+	struct err err = {""};
+
+	if (json_str_or(message, "revision", NULL, &u->label, &err) < 0 ||
+		json_bool_or(message, "dry_run", false, &u->dry_run, &err) < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	u->summary = restore_summary_new();
+	u->kept = restore_summary_new();
+	cmd->ends_with_client = cmd->endless = true;
+	command_when_current(cmd, undo_read_entries);
+}
