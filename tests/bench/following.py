@@ -73,9 +73,9 @@ def write(path, text, mode=0o600):
         f.write(text)
 
 
-def ask(path, operation, resource, parameters=None):
+def ask(path, operation, resource, parameters=None, timeout=TIMEOUT):
     """The frames of an answer without an error."""
-    with Session(path, TIMEOUT) as session:
+    with Session(path, timeout) as session:
         frames = session.ask(operation, resource, parameters)
     assert not any("error" in frame for frame in frames), frames[-1]
     return frames
@@ -103,10 +103,10 @@ def in_namespaces(**options):
                               check=False, **options)
 
 
-def prepare(folder, confluent):
+def prepare(folder, confluent, names=NAMES):
     """The files of this host stay as they are: what is changed below /etc, /var and /opt is kept in the folder."""
     run("sh", "-euc", INSTALL, "sh", tempfile.mkdtemp(dir=folder), confluent)
-    hosts = {name: f"{NETWORK}.{number + 1}" for number, name in enumerate(NAMES)}
+    hosts = {name: f"{NETWORK}.{number + 1}" for number, name in enumerate(names)}
     write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in hosts.items()))
     # A bridge without an address takes that of a port, and is unreachable for half a minute when that port leaves.
     run("ip", "link", "add", "switch", "address", "02:00:00:00:00:01", "up", "type", "bridge")
@@ -114,9 +114,9 @@ def prepare(folder, confluent):
         plug(name, address)
 
 
-def start_bmcs(folder, serial=None):
+def start_bmcs(folder, serial=None, count=BMCS * len(NAMES)):
     """serial: ADDRESS:PORT of what is behind their consoles."""
-    addresses = [f"{NETWORK}.{100 + number}" for number in range(BMCS * len(NAMES))]
+    addresses = [f"{NETWORK}.{100 + number}" for number in range(count)]
     plug("bmcs", *addresses)
     for address in addresses:
         Bmc(["ip", "netns", "exec", "bmcs"], f"{folder}/{address}", address, serial or f"{address}:9001")
@@ -166,7 +166,9 @@ class Server:
                    "/opt/confluent/bin/collective", *argv)
 
     def join(self, first):
-        token = first.collective("invite", self.name).split()[-1]
+        """A server that is not one of the three heads joins as a service node."""
+        role = () if self.name in NAMES else ("-n",)
+        token = first.collective("invite", *role, self.name).split()[-1]
         assert "Success" in self.collective("join", first.name, "-i", token)
         return True
 
@@ -185,6 +187,9 @@ class Server:
     def spent(self):
         """Seconds of confluent's processor time."""
         return cpu_seconds(self.pid)
+
+    def print_logs(self) -> None:
+        print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', self.home), file=sys.stderr)
 
 
 class Member(Server):
@@ -238,7 +243,7 @@ def form(servers):
                        f"{server.name} to be active", every=1)
             time.sleep(5)  # for etcd, and for confluent's load
     # confluent takes only nodes as candidates
-    ask(first.socket, "create", "/noderange/", {"name": ",".join(NAMES)})
+    ask(first.socket, "create", "/noderange/", {"name": ",".join(server.name for server in servers)})
 
 
 class Client(threading.Thread):
@@ -336,7 +341,7 @@ class Site:
 
     def print_logs(self):
         for server in self.servers:
-            print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
+            server.print_logs()
 
 
 def cell(values):

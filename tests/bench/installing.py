@@ -30,7 +30,7 @@ import sys
 import tempfile
 import threading
 import time
-from typing import NamedTuple
+from typing import NamedTuple, Sequence
 
 from common import cpu_seconds, duration, header, row
 from following import GROUP, NAMES, NETWORK, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, run, write
@@ -38,6 +38,7 @@ from harness.node_key import ACCEPTED, ECHO, END, GREETING, HASH, NAME, NONCE, f
 from harness.wait import wait_until
 
 SUBNET = "10.78"  # of the nodes; routed, because a thousand neighbours would overflow the kernel's table
+GATEWAY = f"{NETWORK}.254"  # this program's address among the servers
 KEY_TIMEOUT = 1  # seconds, for each answer of the handshake
 KEY_PAUSES = (2, 10)  # in turns, after all members were asked: the search for further ones, and apiclient's sleep
 KEY_REFUSALS = 4 * len(NAMES)  # in a row; a real node would go on for ever
@@ -64,9 +65,26 @@ SCENARIOS = {
 }
 
 
+def prepare_for_nodes(names: Sequence[str]) -> None:
+    """Lets this program connect to these servers from the address of any node."""
+    # without these files confluent runs localectl for the requests of nodes
+    write("/etc/vconsole.conf", "KEYMAP=us\n")
+    write("/etc/locale.conf", "LANG=C.UTF-8\n")
+    run("ip", "link", "set", "lo", "up")
+    run("ip", "address", "add", f"{GATEWAY}/24", "dev", "switch")
+    run("ip", "route", "add", "local", f"{SUBNET}.0.0/16", "dev", "lo")
+    for name in names:
+        run("ip", "-n", name, "route", "add", f"{SUBNET}.0.0/16", "via", GATEWAY)
+
+
+def node_address(number: int) -> str:
+    return f"{SUBNET}.{number // 250}.{number % 250 + 1}"
+
+
 def make_keys(count):
     """Pairs of a key and its hash. Nodes share them, because hashing costs as much as a node's requests."""
-    crypt = ctypes.CDLL("libcrypt.so.1").crypt
+    # crypt() returns a static buffer. PyDLL keeps the interpreter's lock, so that threads do not share it.
+    crypt = ctypes.PyDLL("libcrypt.so.1").crypt
     crypt.restype = ctypes.c_char_p
     keys = [os.urandom(16).hex() for _ in range(count)]
     return [(key, crypt(key.encode(), f"$5${key[:8]}".encode())) for key in keys]
@@ -148,7 +166,7 @@ class Connection:
 
 class Node:
     def __init__(self, number, rollout):
-        self.name, self.address = f"n{number}", f"{SUBNET}.{number // 250}.{number % 250 + 1}"
+        self.name, self.address = f"n{number}", node_address(number)
         self.rollout, self.member, self.key = rollout, number % len(NAMES), None
         self.out_of_flight = asyncio.Event()
         self.keys = itertools.cycle(random.sample(rollout.keys, 16))
@@ -405,7 +423,7 @@ def measure(title, kind, args, keys):
         for server in site.servers:
             server.power_off()
             if args.logs:
-                print(run("sh", "-c", 'tail -n 20 "$0"/*.log "$0"/var/log/trace || :', server.home), file=sys.stderr)
+                server.print_logs()
 
 
 def main():
@@ -429,14 +447,7 @@ def main():
         return in_namespaces().returncode
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
     prepare(args.inside, os.environ["CONFLUENT"])
-    # without these files confluent runs localectl for the requests of nodes
-    write("/etc/vconsole.conf", "KEYMAP=us\n")
-    write("/etc/locale.conf", "LANG=C.UTF-8\n")
-    run("ip", "link", "set", "lo", "up")
-    run("ip", "address", "add", f"{NETWORK}.254/24", "dev", "switch")
-    run("ip", "route", "add", "local", f"{SUBNET}.0.0/16", "dev", "lo")
-    for name in NAMES:
-        run("ip", "-n", name, "route", "add", f"{SUBNET}.0.0/16", "via", f"{NETWORK}.254")
+    prepare_for_nodes(NAMES)
     keys = make_keys(64)
     header(f"{args.nodes:,} nodes", "time", f"processor time of {PARTS[0]}", *PARTS[1:], "key requests timed out",
            "slowest key", "slowest empty request", "other requests timed out", "401", "wrong nodes")
