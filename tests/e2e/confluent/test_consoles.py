@@ -220,9 +220,10 @@ def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following
     work(screens, manager)
 
 
-def test_a_console_returns_from_a_manager_of_the_last_release(following, screens):
+@pytest.mark.parametrize("release", ["0.4.0", released.LAST])
+def test_a_console_returns_from_a_manager_of_a_former_release(following, screens, release):
     manager = following.servers[1]
-    agent = released.use_released(manager.agent, release=released.LAST)
+    agent = released.use_released(manager.agent, release=release)
     agent.term()
     manager.process("bridge").term()
     manager.processes["bridge"] = start_bridge(agent)

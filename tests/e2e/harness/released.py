@@ -21,7 +21,7 @@ from .required import missing
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
-LAST = "0.4.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
+LAST = "0.5.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
 
 
 def programs(release="0.1.0"):

@@ -4,6 +4,7 @@ etcd's data and the bundles contain the addresses of the servers, so a Site for 
 certificates of the servers expired minutes after the recording: today's tests see what later ones will."""
 
 import os
+import pathlib
 
 from . import released
 
@@ -31,6 +32,14 @@ def folders_of(*servers):
     for server in servers:
         found |= {**released.folders_of(server), f"{server.title}-etcd": server.etcd_folder}
     return found
+
+
+def define_roles(site, text):
+    """Gives the agents that are made from now on this authorization.yaml."""
+    folder = pathlib.Path(site.folder, "confluent")
+    folder.mkdir()
+    (folder / "authorization.yaml").write_text(text, "ascii")
+    site.options["hardware"] = {"folder": str(folder)}
 
 
 def load(version, name):

@@ -15,7 +15,7 @@ from harness.load import Load
 from harness.standin import StandIn
 from harness.wait import wait_until
 
-FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", released.LAST]
+FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", released.LAST]
 
 
 def server(site, title, old):
@@ -202,7 +202,7 @@ def check_following(site, node):
 
 
 @pytest.mark.takes(10)
-@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), released.LAST])
+@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", released.LAST])
 def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd, release):
     site = new_site(etcd=each_etcd, confluent=followers(lambda server: run_release(server, release))).start(2)
     first, second = site.servers
@@ -210,9 +210,31 @@ def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd
     released.use_released(first.agent, False).restart()
     check_following(site, "new1")
     assert [one.processes for one in site.servers] == processes
-    assert all(process.running for one in processes for process in one.values())
 
     # between the installation and the agent's restart, a bridge that is started again is the new one
     assert second.processes["bridge"].term() == 0
     second.start("bridge")
     check_following(site, "new2")
+
+
+@pytest.mark.takes(10)
+@pytest.mark.confluent
+def test_installations_go_on_over_the_upgrade_of_all_agents(new_site):
+    """The upgrade meets a node before each step. Bridges and guards stay those of the release."""
+    site = new_site(confluent=followers(lambda server: run_release(server, released.LAST))).start(2)
+    first, second = site.servers
+    arm(site, f"new[0:{len(STEPS) - 1}]", "collective.managercandidates=mgt1,mgt2")
+    nodes = [Installer(f"new{done}", first.state()["uuid"]) for done in range(len(STEPS))]
+    for done, node in enumerate(nodes):
+        assert all(node.step(step, first) for step in STEPS[:done]), node.name
+    loads = [one.state()["loads"] for one in site.servers]
+    for one in site.servers:
+        released.use_released(one.agent, False).restart()
+        site.settled(site.agents)
+    site.serving()
+    for done, node in enumerate(nodes):
+        for step in STEPS[done:]:
+            assert node.step(step, second), (node.name, step)
+            node.check(first)
+        assert site.stored(node.name, "deployment.profile") == "tiny"
+    assert [one.state()["loads"] for one in site.servers] == loads

@@ -15,9 +15,12 @@ from harness.following_services import MASTER_KEY, UUID, FollowingServices
 from harness.load import judge_clusters
 from harness.networks import Recorded
 from harness.paths import TOP
-from harness.released_site import folders_of, load, unpack
+from harness.reader import as_reader
+from harness.released_site import FOLDER, define_roles, folders_of, load, unpack
 from harness.services import AGENT, BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
+from harness.users import stored
 from harness.wait import wait_until
+from harness.wire import Session
 
 
 def shipped(name):
@@ -27,10 +30,10 @@ def shipped(name):
 # Module scope also keeps these tests on one worker, where none waits for the addresses of another.
 @pytest.fixture(name="recordings", scope="module")
 def load_recordings():
-    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0", "0.4.0")}
+    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0")}
 
 
-@pytest.fixture(name="recorded", params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0"])
+@pytest.fixture(name="recorded", params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0"])
 def choose_recording(request, recordings):
     return recordings[request.param]
 
@@ -44,6 +47,8 @@ def make_site(new_site, recordings):
 @pytest.fixture(name="members")
 def make_members(recorded_site, recorded):
     """The three members as the release has left them, not started."""
+    if "roles" in recorded:
+        define_roles(recorded_site, recorded["roles"])
     members = [recorded_site.agent(name, start=False) for name in released.MEMBERS]
     unpack(recorded_site, recorded["disks"], **folders_of(*members))
     return members
@@ -74,11 +79,13 @@ def check_changes(member, recorded):
     assert [entry for entry in recorded["changes"] if entry not in changes["history"]] == []
 
 
-def check_stop(member, stopped):
+def check_stop(member, stopped, is_drained):
     """The recorded stop keeps another server from stopping, until it is ended."""
     answer = member.collective("drain", member.title, "--stop")
     assert answer.rc == 1 and stopped in answer.out + answer.err, answer
     collective(member, "undrain", stopped)
+    if is_drained:
+        collective(member, "undrain", stopped)
     assert not member.world.etcd.list(member.world.key("drains/"))
 
 
@@ -132,7 +139,7 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_pat
     wait_until(lambda: not any(map(has_expired, certificates)), 30, "all certificates to be renewed")
     if "changes" in recorded:
         check_changes(members[0], recorded)
-        check_stop(members[0], recorded["stopped"])
+        check_stop(members[0], recorded["stopped"], is_drained="undo" in recorded)
         check_config(members[0], recorded["config"], tmp_path)
 
     # the recorded authority admits a server, and the recorded key opens the secrets there
@@ -170,6 +177,38 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tm
     check_accounts(server, recorded, tmp_path)
 
 
+def check_role(member):
+    """The account nobody may read attributes, except those of the nodes legacy*."""
+    def refusals():
+        with Session(member.socket, 30) as session:
+            return [session.ask("retrieve", path)[0].get("errorcode")
+                    for path in ("/nodes/n1/attributes/current", "/nodes/legacy1/attributes/current", "/users/")]
+    for folder in (member.world.folder, member.home):
+        os.chmod(folder, 0o711)
+    assert as_reader(refusals) == [None, 403, 403]
+
+
+@pytest.mark.needs("root")
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("recorded", ["0.5.0"], indirect=True)
+def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, members, recorded):
+    mgt1, _, _ = [member.start() for member in members]
+    recorded_site.settled(members)
+    check_role(mgt1)
+    answer = mgt1.on_nodes("nodeattrib", "locked", "deployment.pendingprofile=rocky-9")
+    assert answer.rc != 0 and "has locked deployment" in answer.err, answer
+    collective(mgt1, "undrain", recorded["stopped"], "--stop")
+    wait_until(lambda: "a fan {rear} is loud" in mgt1.collective("status").out, 30, "status to show the drain")
+
+    undo = recorded["undo"]
+    assert "armed" in undo["secrets"] and mgt1.collective("secret", "get", "armed", "bmcpass").rc != 0
+    collective(mgt1, *undo["command"].replace(FOLDER, recorded_site.folder).split()[1:])
+    check_answers(mgt1, undo)
+    check_secrets(mgt1, undo)
+    nodes = stored(mgt1)["nodes"]
+    assert {name: nodes[name]["crypted.selfapikey"] for name in ("keyed", "staged", "diskless")} == recorded["keys"]
+
+
 def files_below(folder):
     """{name: (mode, content)}"""
     return {str(path.relative_to(folder)): (path.stat().st_mode, path.read_bytes())
@@ -205,7 +244,7 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
 
 
 @pytest.mark.needs("root")
-@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0"])
+@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0"])
 @pytest.mark.takes(15)
 def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request, release):
     enabled = load(release, "confluent.json")
