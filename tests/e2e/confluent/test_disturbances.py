@@ -1,5 +1,6 @@
-"""Faults in random order on a site as it is shipped, under two writers. No acknowledged write is lost, no confluent is
-ended, and afterwards each console is logged by exactly one member.
+"""Faults in random order on three heads and two service nodes as they are shipped, under two writers, while two racks
+install. No acknowledged write is lost, nothing ends beyond LOSSES, and afterwards each console is logged by exactly one
+member. harness/racks.py says what holds for the installers.
 
 FAULT_SEED chooses the order, the servers and the durations. The sequence does not depend on the machine's speed."""
 
@@ -11,6 +12,7 @@ import pytest
 from harness import shipped
 from harness.confluents import followers
 from harness.load import TIMEOUT, Refused, Writer
+from harness.racks import BREAKS, DELAYS, LOSES_ETCD, POWER, Racks
 from harness.released import use_released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
@@ -19,29 +21,35 @@ SEED = int(os.environ.get("FAULT_SEED", "1"))
 NODES = 50  # that are written to
 # Seconds. The lease is suspended after 3 and expires after 6. After a short pause, a fault hits a site that recovers.
 DURATIONS, PAUSES = (1, 3, 5, 8, 12), (0.5, 1, 3, 8)
+RACKS = 2
 
+# Each has its effect and the function that causes it. One with {} hits one server. Only the heads have an etcd.
 FAULTS = {
-    "all are cut off": lambda site, _: shipped.cut(site, *site.servers),
-    "{} is cut off": lambda site, server: shipped.cut(site, server),
-    "all etcds stall": lambda site, _: shipped.stalled("etcd", *site.servers),
-    "the etcd of {} stalls": lambda site, server: shipped.stalled("etcd", server),
-    "the agent of {} stalls": lambda site, server: shipped.stalled("agent", server),
-    "the agent of {} restarts": lambda site, server: shipped.terminated("agent", server),
-    "the bridge of {} is killed": lambda site, server: shipped.killed("bridge", server),
-    "the bridge of {} restarts": lambda site, server: shipped.terminated("bridge", server),
-    "the bridge of {} stalls": lambda site, server: shipped.stalled("bridge", server),
-    "the confluent of {} stalls": lambda site, server: shipped.stalled("confluent", server),
-    "{} has no power": lambda site, server: shipped.without_power(site, server),
+    "all are cut off": (LOSES_ETCD, shipped.cut),
+    "{} is cut off": (LOSES_ETCD, shipped.cut),
+    "all etcds stall": (LOSES_ETCD, lambda _, *servers: shipped.stalled("etcd", *servers)),
+    "the etcd of {} stalls": (LOSES_ETCD, lambda _, server: shipped.stalled("etcd", server)),
+    "the agent of {} stalls": (DELAYS, lambda _, server: shipped.stalled("agent", server)),
+    "the agent of {} restarts": (DELAYS, lambda _, server: shipped.terminated("agent", server)),
+    "the bridge of {} is killed": (BREAKS, lambda _, server: shipped.killed("bridge", server)),
+    "the bridge of {} restarts": (BREAKS, lambda _, server: shipped.terminated("bridge", server)),
+    "the bridge of {} stalls": (DELAYS, lambda _, server: shipped.stalled("bridge", server)),
+    "the confluent of {} stalls": (DELAYS, lambda _, server: shipped.stalled("confluent", server)),
+    "{} has no power": (POWER, shipped.without_power),
 }
+# What the product may kill, and from which duration on. Without a working bridge, confluent would offer the installer
+# again to a node whose report can't wait any longer.
+LOSSES = {"the bridge of {} stalls": {"bridge": 5}, "the bridge of {} is killed": {"confluent": 8}}
 
 
-def schedule(servers, seconds, pauses):
-    """Yields (fault, server, duration, pause) for that time. No fault comes again before all others have come."""
+def schedule(site, seconds, pauses):
+    """Yields (fault, servers, duration, pause) for that time. No fault comes again before all others have come."""
     chance, deck = random.Random(SEED), []
     while seconds > 0:
         deck = deck or chance.sample(list(FAULTS), len(FAULTS))
-        duration, pause = chance.choice(DURATIONS), chance.choice(pauses)
-        yield deck.pop(), chance.choice(servers), duration, pause
+        fault, duration, pause = deck.pop(), chance.choice(DURATIONS), chance.choice(pauses)
+        servers = shipped.heads(site) if "etcd" in fault else site.servers
+        yield fault, [chance.choice(servers)] if "{}" in fault else servers, duration, pause
         seconds -= duration + pause
 
 
@@ -100,17 +108,22 @@ def writing_works(site, writers):
 
 def disturb(site, seconds, pauses=PAUSES):
     site.run(f"nodedefine w1-w{NODES}")
+    racks = Racks(site, 30 + seconds // 6, SEED)
     writers = [AttributeWriter(site.servers, "agent", write_at_agent),
                AttributeWriter(site.servers, "confluent", write_at_confluent)]
     try:
-        writing_works(site, writers)
-        for fault, server, duration, pause in schedule(site.servers, seconds, pauses):
-            site.note(f"FAULT: {fault.format(server)} for {duration} s")
-            with FAULTS[fault](site, server):
-                shipped.supervise(site, duration)
-            shipped.supervise(site, pause)
-        shipped.heal(site)
-        writing_works(site, writers)
+        with racks.installing():
+            writing_works(site, writers)
+            for fault, servers, duration, pause in schedule(site, seconds, pauses):
+                site.note(f"FAULT: {fault.format(*servers)} for {duration} s")
+                effect, cause = FAULTS[fault]
+                losses = [name for name, least in LOSSES.get(fault, {}).items() if duration >= least]
+                with servers[0].may_lose(*losses):
+                    with racks.fault(effect, servers), cause(site, *servers):
+                        shipped.supervise(site, duration)
+                    shipped.supervise(site, pause)
+            shipped.heal(site)
+            writing_works(site, writers)
     finally:
         for writer in writers:
             writer.close()
@@ -122,26 +135,38 @@ def disturb(site, seconds, pauses=PAUSES):
     site.seen(f"seed {SEED}: " + ", ".join(f"{len(one.kept)} writes at the {one.title}s" for one in writers))
     shipped.wait(site, lambda: all(has_all(server, changes) for server in site.servers), "all acknowledged writes")
     shipped.wait_for_consoles(site)
+    racks.judge()
 
 
 @pytest.mark.essential
 @pytest.mark.takes(90)
 def test_a_minute_of_faults_costs_no_write_no_confluent_and_no_console(new_site):
-    disturb(shipped.start(new_site), 60, PAUSES[:2])
+    disturb(shipped.start(new_site, RACKS), 60, PAUSES[:2])
 
 
 @pytest.mark.takes(660)
 def test_ten_minutes_of_faults_cost_no_write_no_confluent_and_no_console(new_site):
-    disturb(shipped.start(new_site), 600)
+    disturb(shipped.start(new_site, RACKS), 600)
+
+
+def with_release(title, release):
+    """Returns the confluents of a site in which that server has the agent, the bridge and the guard of the release."""
+    def downgrade(server):
+        if server.title == title:
+            server.helper_program = use_released(server.agent, release=release).program
+    return followers(downgrade)
+
+
+@pytest.mark.takes(240)
+@pytest.mark.parametrize("title", ["mgt2", "sn1"])
+def test_faults_beside_a_member_of_0_5_0_cost_only_its_own_installers(new_site, title):
+    disturb(shipped.start(new_site, RACKS, confluent=with_release(title, "0.5.0")), 180)
 
 
 @pytest.mark.takes(240)
 def test_faults_beside_a_member_of_a_former_release_cost_only_its_own_confluent(new_site):
-    def downgrade(server):
-        if server.title == "mgt2":
-            server.helper_program = use_released(server.agent, release="0.4.0").program
-
-    site = shipped.start(new_site, confluent=followers(downgrade))
+    """There are no racks, because release 0.4.0 does not protect fresh keys from a stalled confluent."""
+    site = shipped.start(new_site, confluent=with_release("mgt2", "0.4.0"))
     # Release 0.4.0 kills its confluent when it loses its lease.
     with site.servers[1].may_lose("confluent"):
         disturb(site, 180)

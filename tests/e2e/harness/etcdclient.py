@@ -100,11 +100,11 @@ class EtcdClient:
         found = self.call_at(self.urls[0], "/v3/kv/range", {"key": b64(key), "serializable": True}, 1).get("kvs", [])
         return Key(found[0]) if found else None
 
-    def list(self, prefix, revision=0):
+    def list(self, prefix, revision=0, timeout=8):
         body = {"key": b64(prefix), "range_end": b64(prefix_end(prefix))}
         if revision:
             body["revision"] = str(revision)
-        return [Key(raw) for raw in self.call("/v3/kv/range", body).get("kvs", [])]
+        return [Key(raw) for raw in self.call("/v3/kv/range", body, timeout).get("kvs", [])]
 
     def revision(self):
         return int(self.call("/v3/kv/range", {"key": b64("\0")})["header"]["revision"])

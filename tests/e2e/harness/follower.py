@@ -345,11 +345,22 @@ class Control:
                 self.replay("first request while armed", words):
             return 500
         if step in ("staged", "complete"):
-            words["tiny"] = (step == "complete" and self.database.value(node, "deployment.stagedprofile") or
-                             self.database.value(node, "deployment.pendingprofile"))
-            if not words["tiny"]:
-                return status["staged twice"]
+            return self.report(node, step)
         return 500 if step != "deploycfg" and self.replay(step, words) else status["right key"]
+
+    def report(self, node, step):
+        """Confluent reads the profile between its two writes, so it sees what has changed during the first."""
+        status, (first, second) = self.program.recording["self"], self.program.recording["writes"][step]
+        if self.write(first["function"], *replaced(first["args"], {"n1": node})):
+            return 500
+        profile = (step == "complete" and self.database.value(node, "deployment.stagedprofile") or
+                   self.database.value(node, "deployment.pendingprofile"))
+        if not profile:
+            return status["staged twice"]
+        args = replaced(second["args"], {"n1": node, "tiny": profile})
+        if self.database.value(node, "deployment.lock") != "autolock":
+            args[1][node].pop("deployment.lock", None)
+        return 500 if self.write(second["function"], *args) else status["right key"]
 
 
 def listen(address, serve):

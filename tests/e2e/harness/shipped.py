@@ -15,13 +15,31 @@ from .networks import Namespaces
 from .wait import holds_for, wait_until
 
 TTL = 6
+HEADS = 3
 
 
-def start(make_site, **arguments):
-    """Three servers on a wire."""
-    site = make_site(network=Namespaces(), ttl=TTL, **arguments).start()
+def start(make_site, service_nodes=0, **arguments):
+    """Three heads on a wire, and the service nodes sn1, sn2, …. The Nth of all servers has the console of node nN."""
+    site = make_site(network=Namespaces(), ttl=TTL, **arguments).start(HEADS)
+    for number in range(1, service_nodes + 1):
+        server, node = site.server(f"sn{number}"), f"n{HEADS + number}"
+        server.revive()
+        with site.set_up():
+            site.join(server.agent, "-n")
+        site.settled(site.agents)
+        site.run(f"nodedefine {node} collective.manager={server} collective.managercandidates={server},mgt{number}",
+                 *site.confluents.bmc(node))
     wait_for_consoles(site)
     return site
+
+
+def heads(site):
+    return site.servers[:HEADS]
+
+
+def racks(site):
+    """Returns the candidates of each: a service node and a head."""
+    return list(zip(site.servers[HEADS:], heads(site)))
 
 
 # faults
