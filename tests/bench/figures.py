@@ -31,7 +31,8 @@ SECTIONS = (
     Section("members", 600, "--seconds 1 3 5"),
     Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),
     Section("discovery", 600, "--devices 100 --rounds 1", needs_confluent=True),
-    Section("disturbances", 2100, "--nodes 48 --only agent cut:3 firmware:3", needs_confluent=True),
+    Section("disturbances", 3000, "--only agent cut:3", needs_confluent=True),
+    Section("racks", 1800, "--nodes 30 --only agent cut:3 rack", needs_confluent=True),
     Section("installing", 1500, "--nodes 30 --only agent", needs_confluent=True),
 )
 
@@ -65,7 +66,7 @@ def main() -> int:
     names = [section.name for section in SECTIONS]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sections", nargs="*", help=f"only these, of {', '.join(names)}")
-    parser.add_argument("--minutes", type=float, default=90, help="for all together (default: 90)")
+    parser.add_argument("--minutes", type=float, default=120, help="for all together (default: 120)")
     parser.add_argument("--small", action="store_true", help="tiny sizes, to see that the benchmarks work")
     parser.add_argument("--output", type=argparse.FileType("w"), default=sys.stdout, metavar="FILE")
     args = parser.parse_args()

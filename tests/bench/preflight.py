@@ -9,7 +9,7 @@ from following import Server, ask, in_namespaces, prepare
 from harness.confluent import CONFLUENT, PROGRAM, START
 from harness.wait import Timeout, wait_until
 
-TOOLS = ("ip", "ipmi_sim", "openssl", "unshare")
+TOOLS = ("ip", "ipmi_sim", "nft", "nginx", "openssl", "ss", "unshare")
 
 
 def start(folder: str) -> None:
