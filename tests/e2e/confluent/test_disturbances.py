@@ -6,6 +6,7 @@ FAULT_SEED chooses the order, the servers and the durations. The sequence does n
 
 import os
 import random
+import time
 
 import pytest
 
@@ -37,9 +38,10 @@ FAULTS = {
     "the confluent of {} stalls": (DELAYS, lambda _, server: shipped.stalled("confluent", server)),
     "{} has no power": (POWER, shipped.without_power),
 }
-# What the product may kill, and from which duration on. Without a working bridge, confluent would offer the installer
-# again to a node whose report can't wait any longer.
-LOSSES = {"the bridge of {} stalls": {"bridge": 5}, "the bridge of {} is killed": {"confluent": 8}}
+# What the product may kill, and from which duration of the fault on. Without a working bridge, confluent would offer
+# the installer again to a node whose report can't wait any longer. It has at least REJOIN seconds to follow again.
+LOSSES = {"the bridge of {} stalls": {"bridge": 5, "confluent": 5}, "the bridge of {} is killed": {"confluent": 0}}
+REJOIN = 7
 
 
 def schedule(site, seconds, pauses):
@@ -51,6 +53,21 @@ def schedule(site, seconds, pauses):
         servers = shipped.heads(site) if "etcd" in fault else site.servers
         yield fault, [chance.choice(servers)] if "{}" in fault else servers, duration, pause
         seconds -= duration + pause
+
+
+def inflict(racks, fault, servers, duration):
+    site, server, (effect, cause) = racks.site, servers[0], FAULTS[fault]
+    losses = [name for name, least in LOSSES.get(fault, {}).items() if duration >= least]
+    site.note(f"FAULT: {fault.format(server)} for {duration} s")
+    began = time.monotonic()
+    with server.may_lose(*losses):
+        with racks.fault(effect, servers), cause(site, *servers):
+            shipped.supervise(site, duration)
+        # Otherwise the next fault could keep confluent from following, and so justify a kill.
+        if losses:
+            shipped.wait(site, lambda: server.state()["following"], f"the confluent of {server} to follow")
+    if losses and "confluent" not in server.losable:
+        assert not began < server.process("confluent").started < began + REJOIN, f"{server} has killed confluent early"
 
 
 def write_at_agent(server, node, attribute, value):
@@ -115,13 +132,8 @@ def disturb(site, seconds, pauses=PAUSES):
         with racks.installing():
             writing_works(site, writers)
             for fault, servers, duration, pause in schedule(site, seconds, pauses):
-                site.note(f"FAULT: {fault.format(*servers)} for {duration} s")
-                effect, cause = FAULTS[fault]
-                losses = [name for name, least in LOSSES.get(fault, {}).items() if duration >= least]
-                with servers[0].may_lose(*losses):
-                    with racks.fault(effect, servers), cause(site, *servers):
-                        shipped.supervise(site, duration)
-                    shipped.supervise(site, pause)
+                inflict(racks, fault, servers, duration)
+                shipped.supervise(site, pause)
             shipped.heal(site)
             writing_works(site, writers)
     finally:
@@ -139,7 +151,8 @@ def disturb(site, seconds, pauses=PAUSES):
 
 
 @pytest.mark.essential
-@pytest.mark.takes(90)
+@pytest.mark.alone
+@pytest.mark.takes(110)
 def test_a_minute_of_faults_costs_no_write_no_confluent_and_no_console(new_site):
     disturb(shipped.start(new_site, RACKS), 60, PAUSES[:2])
 

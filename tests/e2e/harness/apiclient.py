@@ -30,7 +30,7 @@ class ApiClient(Installer):
     def __init__(self, name, uuid):
         super().__init__(name, uuid)
         self.servers, self.requests = [], []
-        self.keyed_at = None
+        self.keyed_at = self.keyed_by = None
 
     def search(self, candidates):
         found = [one for one in candidates if one not in self.servers and self.step("search", one, KEY_TIMEOUT)]
@@ -39,7 +39,8 @@ class ApiClient(Installer):
 
     def ask_for_key(self):
         """One round of its servers."""
-        if any(self.step("key", server, KEY_TIMEOUT) for server in self.servers):
+        self.keyed_by = next((one for one in self.servers if self.step("key", one, KEY_TIMEOUT)), None)
+        if self.keyed_by:
             self.keyed_at = time.monotonic()
         return self.key
 

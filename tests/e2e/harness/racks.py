@@ -30,7 +30,7 @@ LANES = 4  # installations at a time in each rack
 STEPS = ("deploycfg", "state", "deploycfg", "staged", "deploycfg", "complete")
 # All times are in seconds.
 WORK = 2  # the longest time that a node works between two requests
-RETRY = 0.5  # A real node pauses for 10 s before it asks for a key again, and would miss most faults.
+RETRY = 2  # A real node pauses for 10 s before it asks for a key again, and would miss most faults.
 REBOOT = shipped.TTL  # from `nodedeploy` to the boot; real firmware takes much longer
 BRIDGED = 8.5  # A report is answered in time if the outage that holds it back ends within this time.
 ELECTION = 6  # from the loss of one voter until etcd has a leader, and all members use another voter
@@ -112,12 +112,12 @@ class Racks:
 
     # what the nodes do
 
-    def repeat(self, attempt, what):
+    def repeat(self, attempt, what, every=0.5):
         def unless_aborted():
             if self.aborted.is_set():
                 raise concurrent.futures.CancelledError()
             return attempt()
-        return wait_until(unless_aborted, RECOVERY, what, every=RETRY)
+        return wait_until(unless_aborted, RECOVERY, what, every)
 
     def run_lane(self, rack, number):
         """Half of the nodes hear the service node first, and the others the head."""
@@ -145,7 +145,7 @@ class Racks:
                 fault.effect == POWER and fault.began > began - SPREAD and fault.servers[0] in node.servers
                 for fault in self.faults)
         self.repeat(lambda: any(node.step("offer", one, KEY_TIMEOUT) for one in candidates), "a boot offer")
-        self.repeat(has_asked, "a key")
+        self.repeat(has_asked, "a key", RETRY)
         return bool(node.key)
 
     def install(self, node, profile, candidates, chance):
@@ -215,6 +215,14 @@ class Racks:
         return any(fault.effect in (BREAKS, POWER) and server in fault.servers and fault.began < ended and
                    began < self.recovered(fault, server) for fault in self.faults)
 
+    def has_missed_key(self, node, request):
+        """Returns whether a fault may have kept the server from learning that the node has its key."""
+        server = request.server
+        return any(fault.began - SPREAD < node.keyed_at and fault.began < request.ended and
+                   request.began < self.recovered(fault, server) and
+                   (server is not node.keyed_by or node.keyed_at < fault.ended)
+                   for fault in self.faults if server in fault.servers or fault.servers[1:])
+
     def excuse(self, node, request):
         """Returns why this request was allowed to fail, or None."""
         server = request.server
@@ -224,9 +232,7 @@ class Racks:
             return "its server is of a former release"
         # A confluent that still knows the node as armed writes even for a read.
         may_be_armed = not any(one.server is server and one.status == 200 for one in node.requests)
-        if request.status == 500 and may_be_armed and any(
-                fault.began - SPREAD < node.keyed_at and request.began < self.recovered(fault, server)
-                for fault in self.faults if server in fault.servers or fault.servers[1:]):
+        if request.status == 500 and may_be_armed and self.has_missed_key(node, request):
             return "its server knew it only as armed"
         writes = request.step != "deploycfg" or may_be_armed
         if request.status == LATE and writes and self.held_until(request) > request.began + BRIDGED:
