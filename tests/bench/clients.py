@@ -17,7 +17,6 @@ import subprocess
 import sys
 import time
 import uuid
-from typing import Optional
 
 from following import NETWORK, plug, run
 from harness.node_key import Handshake, Refused
@@ -220,6 +219,7 @@ class Node:
                 self.pause(SCRIPT_PAUSE, str(failure))
 
     def report(self, status: str) -> None:
+        """Has the timeout of apiclient, which is the stricter case: Enterprise Linux uses curl without one."""
         self.request("updatestatus", f"status: {status}")
 
     def register_with_token(self, token: str) -> None:
@@ -236,12 +236,13 @@ class Node:
         """The initramfs stays with one server. It repeats deploycfg2 only after a 401, with a new key."""
         self.search()
         server = self.servers[0]
-        status: Optional[int] = None
-        while status in (None, 401) and time.monotonic() < self.deadline:
-            if status or not self.key:
-                while not self.ask_for_key(server, CLORTHO_TIMEOUT):
-                    self.pause(SCRIPT_PAUSE, "no key")
+        while True:
+            while not self.key and not self.ask_for_key(server, CLORTHO_TIMEOUT):
+                self.pause(SCRIPT_PAUSE, "no key")
             status = self.send(server, "deploycfg2", self.time_left())
+            if status != 401 or time.monotonic() > self.deadline:
+                break
+            self.key = ""
         expect_ok("deploycfg2", status)
         self.request("scriptlist/onboot.d")
 
