@@ -405,7 +405,7 @@ static bool agent_files_hang(void *arg)
 {
 	const struct agent *agent = arg;
 
-	return status_is_common(agent->status, FINDING_FILES_UNREADABLE);
+	return check_shared_files_hang(agent->check);
 }
 
 /* Requests for the hardware of nodes are served from now on. */

@@ -153,8 +153,8 @@ struct server {
 	usec_t until[FAULTS];
 	/* etcd */
 	usec_t expires;
-	int64_t registered;		     /* 0: it is not active */
-	int64_t asks[MEMBERS], has, written; /* barrier/NAME */
+	int64_t registered;				       /* 0: it is not active */
+	int64_t asks[MEMBERS], reports[MEMBERS], has, written; /* barrier/NAME */
 	/* the agent */
 	struct rounds rounds;
 	struct cache cache;
@@ -165,7 +165,7 @@ struct server {
 	struct question questions[MEMBERS];
 	bool active[MEMBERS];
 	usec_t active_at[MEMBERS]; /* when each one last had to be taken for active */
-	int64_t heard, satisfied;
+	int64_t heard, heard_report, satisfied;
 	struct {
 		int64_t low, high;
 	} demands[NODES];
@@ -463,7 +463,8 @@ static void agent_restart(struct world *w, struct server *s)
 	rounds_done(&s->rounds);
 	s->facts = (struct permit_facts){.ttl = TTL, .grace = w->grace, .nodes = NODES};
 	permit_init(&s->permit, w->now, agent_on_moved, w);
-	s->heard = s->satisfied = s->valid_until = s->told = s->allowed.serial = 0;
+	s->heard = s->heard_report = s->satisfied = s->valid_until = s->told = s->allowed.serial =
+		0;
 	memset(s->demands, 0, sizeof(s->demands));
 	for (int i = 0; i < NODES; i++) {
 		if (w->nodes[i].key_request.storing == s)
@@ -690,6 +691,17 @@ static int index_of(const struct rounds_member *m)
 	return (int)strtol(m->name + strlen("mgt"), NULL, 10) - 1;
 }
 
+static bool report_awaits(
+	const struct world *w, const struct server *s, const struct rounds_member *m)
+{
+	for (const struct node *node = w->nodes; node < w->nodes + NODES; node++) {
+		if (node->stage == STORED && node->reported_at == s &&
+			rounds_awaits(&node->report.wait, m))
+			return true;
+	}
+	return false;
+}
+
 static void detour_step(struct world *w, struct server *s)
 {
 	int64_t has;
@@ -702,6 +714,8 @@ static void detour_step(struct world *w, struct server *s)
 
 		if (m->detour > s->asks[index_of(m)]) {
 			s->asks[index_of(m)] = m->detour;
+			if (report_awaits(w, s, m))
+				s->reports[index_of(m)] = m->detour;
 			s->written = ++w->revision;
 		}
 		if (other->written > s->facts.cached)
@@ -711,6 +725,10 @@ static void detour_step(struct world *w, struct server *s)
 		if (other->asks[s - w->servers] > s->heard) {
 			s->heard = other->asks[s - w->servers];
 			agent_asked(w, s, s->heard, 0, ASKER_PATIENT);
+		}
+		if (other->reports[s - w->servers] > s->heard_report) {
+			s->heard_report = other->reports[s - w->servers];
+			agent_asked(w, s, s->heard_report, 0, ASKER_REPORT);
 		}
 	}
 	has = MIN(agent_confirmed(s), s->heard);
@@ -797,7 +815,16 @@ static void question_fill(struct server *s, struct question *q)
 	}
 }
 
-/* barrier/servers_watch.c */
+/* barrier/servers_watch.c, like the next. */
+static int64_t agent_settled(const struct world *w, const struct server *s)
+{
+	const int64_t confirmed = agent_confirmed(s);
+
+	if (servers_owed(s->servers, (uint32_t)(s - w->servers)) > confirmed)
+		return confirmed;
+	return MAX(confirmed, s->facts.cached);
+}
+
 static void poll_step(struct world *w, struct server *s, int member, bool serves)
 {
 	const struct server *other = &w->servers[member];
@@ -805,7 +832,7 @@ static void poll_step(struct world *w, struct server *s, int member, bool serves
 	const bool reached = agent_runs(w, other) && !suffers(w, s, NO_CHANNEL) &&
 			     !suffers(w, other, NO_CHANNEL);
 
-	if (!serves || (reached && agent_confirmed(other) >= owed) || broken(w, MUTATION_FORMER))
+	if (!serves || (reached && agent_settled(w, other) >= owed) || broken(w, MUTATION_FORMER))
 		servers_confirm(s->servers, (uint32_t)member, owed);
 }
 

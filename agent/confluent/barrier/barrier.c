@@ -30,6 +30,7 @@ struct barrier {
 	struct replica_listener listener;
 	int64_t heard,
 		answered; /* the highest revisions that this member was asked for there, and has confirmed */
+	int64_t heard_report;
 };
 
 struct barrier_wait {
@@ -138,6 +139,20 @@ static void question_cancel(struct rounds_member *member)
 
 /* ---- the detour through etcd ---- */
 
+/* questions: the revisions that a member's key asks for, by member. */
+static void detour_hear(
+	struct barrier *b, const struct store_kv *kv, const json *questions, enum asker asker)
+{
+	int64_t *heard = asker == ASKER_REPORT ? &b->heard_report : &b->heard;
+	int64_t revision;
+
+	if (json_i64(questions, member_name(b->config.member), &revision, NULL) < 0 ||
+		revision <= *heard || revision >= kv->mod_revision)
+		return;
+	*heard = revision;
+	b->config.asked(revision, NULL, asker, b->config.arg);
+}
+
 static void detour_on_key(const struct store_kv *kv, void *arg)
 {
 	struct barrier *b = arg;
@@ -157,12 +172,8 @@ static void detour_on_key(const struct store_kv *kv, void *arg)
 			b->config.confirmed(m->name, revision, b->config.arg);
 		}
 	}
-	if (json_i64(json_get(record, "asks"), member_name(b->config.member), &revision, NULL) <
-			0 ||
-		revision <= b->heard || revision >= kv->mod_revision)
-		return;
-	b->heard = revision;
-	b->config.asked(revision, NULL, ASKER_PATIENT, b->config.arg);
+	detour_hear(b, kv, json_get(record, "asks"), ASKER_PATIENT);
+	detour_hear(b, kv, json_get(record, "reports"), ASKER_REPORT);
 }
 
 static void detour_write(struct barrier *b, int64_t applied)
@@ -170,11 +181,16 @@ static void detour_write(struct barrier *b, int64_t applied)
 	CLEANUP(json_freep) json *record = json_new_object();
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ROSTER_MAX * 2 * NAME_MAX_LEN);
 	json *asks = json_set(record, "asks", json_new_object());
-	const struct rounds_member *m;
+	json *reports = json_set(record, "reports", json_new_object());
+	struct rounds_member *m;
 
 	list_foreach (m, &b->rounds.members, link) {
 		if (m->detour)
 			json_set_i64(asks, m->name, m->detour);
+		if (m->detour > MAX(m->report, m->confirmed) && question_has_report(b, m))
+			m->report = m->detour;
+		if (m->report)
+			json_set_i64(reports, m->name, m->report);
 	}
 	/* a confluent that stays a little behind the questions still confirms the earlier ones */
 	b->answered = MAX(b->answered, MIN(applied, b->heard));
@@ -360,7 +376,7 @@ int barrier_accept(
 	wait = barrier_add(
 		barrier, revision, json_is_array(needs) ? needs : NULL, answer_on_done, stream);
 	wait->wait.local = true;
-	if (barrier->config.asked && !json_get(subject, "poll"))
+	if (barrier->config.asked)
 		barrier->config.asked(
 			revision, wait->needs, answer_asker(subject), barrier->config.arg);
 	link_stream_take(stream, &ops, wait);

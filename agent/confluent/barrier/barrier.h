@@ -8,7 +8,7 @@
  *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}
  *
  * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision. "report":true stands
- * for ASKER_REPORT, and "poll":true says that no node waits.
+ * for ASKER_REPORT, and "poll":true for BARRIER_POLL, which releases before 0.6.0 take for an ordinary question.
  *
  * A member that can't be reached is asked again while it is active, and answers through etcd (barrier/MEMBER). One whose
  * release lacks the service has no confluent that follows it, and counts as done. A member whose confluent is slow or hangs
@@ -34,7 +34,7 @@ struct member;
 
 enum barrier_kind {
 	BARRIER_NODES, /* nodes wait for it, so its timeouts are logged */
-	BARRIER_POLL,  /* the same question, without consequences for the other member */
+	BARRIER_POLL,  /* it asks whether a former candidate knows that it is one */
 	BARRIER_PACE,  /* it slows writers down, by another service */
 };
 

@@ -49,7 +49,8 @@ struct rounds_member {
 	int64_t wanted; /* the highest revision that a wait needs from it now; 0: none */
 	int64_t detour; /* revision of the last question through etcd; 0: none */
 	usec_t retry_at, backoff;
-	void *question; /* for the caller */
+	void *question; /* for the caller, like the next */
+	int64_t report; /* the last `detour` for which a report has waited */
 };
 
 struct rounds {

@@ -41,7 +41,7 @@ bool servers_of(struct servers *s, const struct db *db, const char *node, struct
 
 /* The revision with which the member's confluent would cease to be a former candidate; 0: it is none. */
 int64_t servers_owed(const struct servers *s, uint32_t member);
-/* The member's confluent has all changes up to this revision, or serves no node before it has them. */
+/* The member's confluent knows of each candidacy that it has lost up to this revision, or serves no node before it does. */
 void servers_confirm(struct servers *s, uint32_t member, int64_t revision);
 
 /* True: by the nodes that were read, the member is a candidate of one that is pending or armed. */

@@ -11,6 +11,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "model/db.h"
 
 /* Reading so many nodes takes about a millisecond. */
 #define NODES_AT_ONCE 1024
@@ -103,6 +104,7 @@ static void watch_on_work(void *arg)
 
 	if (db && !servers_update(watch->servers, db, NODES_AT_ONCE))
 		loop_defer_schedule(watch->work);
+	barrier_changed(watch->config.barrier);
 	if (loop_timer_due(watch->timer) == USEC_NEVER)
 		loop_timer_after(watch->timer, POLL_DELAY);
 }
@@ -121,7 +123,6 @@ void servers_watch_changed(struct servers_watch *watch)
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
 		bitset_add(&watch->members, servers_member(watch->servers, members[i]->name));
-	barrier_changed(watch->config.barrier);
 	loop_defer_schedule(watch->work);
 }
 
@@ -147,6 +148,16 @@ const char **servers_watch_list(struct servers_watch *watch, const json *needs)
 	bitset_foreach (member, &set)
 		names[n++] = servers_member_name(watch->servers, member);
 	return names;
+}
+
+int64_t servers_watch_settled(struct servers_watch *watch, int64_t applied)
+{
+	const struct db *db = watch_read(watch);
+
+	if (!db || !servers_update(watch->servers, db, 1))
+		return applied;
+	servers_confirm(watch->servers, watch->self, MIN(applied, db_revision(db)));
+	return servers_owed(watch->servers, watch->self) ? applied : MAX(applied, db_revision(db));
 }
 
 bool servers_watch_is_deploying(struct servers_watch *watch)

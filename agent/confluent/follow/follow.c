@@ -568,7 +568,9 @@ static void follow_link(struct follow *f, usec_t now)
 	struct net_peer bridge;
 	int fd;
 
-	f->retry_at = now + (now < f->unlinked_at + BRIDGE_SILENCE ? RETRY : TICK);
+	f->retry_at =
+		now +
+		(now < f->unlinked_at + BRIDGE_SILENCE || f->permit.reports.since ? RETRY : TICK);
 	if (!f->hello &&
 		hello_read(&f->hello, conf->paths.config_dir, f->supply.member, &f->unlinked) < 0)
 		return;
@@ -884,6 +886,7 @@ static void follow_on_work(void *arg)
 	program_set_loading(f->supply.program, follow_is(f, BRIDGE_LOADING));
 	barrier_changed(f->config.barrier);
 	barrier_changed(f->config.pace);
+	barrier_changed(f->config.polls);
 	f->supply.fed(f->supply.arg);
 }
 

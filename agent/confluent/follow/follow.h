@@ -38,8 +38,8 @@ struct follow_config {
 	struct guard_client *guard;
 	bool joined; /* just now, so what confluent has loaded is from another collective */
 	struct database *database;
-	/* These four are used from the loop only, so they may be freed first. */
-	struct barrier *barrier, *pace;
+	/* These five are used from the loop only, so they may be freed first. */
+	struct barrier *barrier, *pace, *polls;
 	struct servers_watch *servers;
 	struct incidents *incidents;
 	bool (*files_hang)(void *arg); /* see struct permit_facts */

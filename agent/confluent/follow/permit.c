@@ -152,9 +152,8 @@ void permit_asked(struct permit *p, int64_t revision, enum asker asker, usec_t n
 	awaited_add(&p->awaited, revision, now);
 	if (asker != ASKER_SELF)
 		awaited_add(&p->remote, revision, now);
-	/* A member has one question open at a time, so the report may have waited behind an earlier one. */
 	if (asker == ASKER_REPORT)
-		awaited_add(&p->reports, revision, p->remote.since);
+		awaited_add(&p->reports, revision, now);
 	if (asker == ASKER_IMPATIENT)
 		awaited_add(&p->impatient, revision, now);
 }
@@ -255,7 +254,10 @@ static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
 /* True: a node is about to reboot, which a confluent without a leader would offer the installer again. */
 static bool permit_report_due(struct permit *p, const struct permit_facts *f)
 {
-	return permit_due(p, f, awaited_deadline(&p->reports, PERMIT_REPORT));
+	/* A bridge that has just replaced another needs the view before it can lead. No node reboots in that time. */
+	const usec_t joining = f->bridge.state == BRIDGE_WAITING ? REACTION : 0;
+
+	return permit_due(p, f, awaited_deadline(&p->reports, PERMIT_REPORT + joining));
 }
 
 /* Returns why confluent has to be killed, or NULL. */

@@ -168,6 +168,13 @@ static void wing_start_barriers(struct wing *wing)
 	});
 }
 
+static int64_t wing_get_settled(void *arg)
+{
+	const struct wing *wing = arg;
+
+	return servers_watch_settled(wing->servers, follow_applied(wing->follow));
+}
+
 static void wing_watch_servers(struct wing *wing)
 {
 	const struct wing_config *config = &wing->config;
@@ -178,6 +185,7 @@ static void wing_watch_servers(struct wing *wing)
 		.kind = BARRIER_POLL,
 		.timeout = config->rt->conf->member.ttl,
 		.members = wing_list_serving,
+		.applied = wing_get_settled,
 		.arg = wing,
 	});
 	wing->servers = servers_watch_new(&(struct servers_watch_config){
@@ -229,6 +237,8 @@ int wing_accept(struct wing *wing, const char *service, struct link_stream *stre
 
 	if (text_eq(service, SERVICE_HARDWARE))
 		return hardware_open(wing->hardware, stream, member, subject, err);
+	if (text_eq(service, SERVICE_BARRIER) && json_get(subject, "poll") && wing->polls)
+		return barrier_accept(wing->polls, stream, subject, err);
 	if (text_eq(service, SERVICE_BARRIER))
 		return barrier_accept(wing->barrier, stream, subject, err);
 	if (text_eq(service, SERVICE_PACE))
@@ -324,6 +334,7 @@ static void wing_start_hardware(struct wing *wing)
 		.database = config->database,
 		.barrier = wing->barrier,
 		.pace = wing->pace,
+		.polls = wing->polls,
 		.servers = wing->servers,
 		.incidents = &wing->incidents,
 		.files_hang = config->files_hang,

@@ -28,7 +28,9 @@
 #define HANGS	    (15 * USEC_PER_SEC)
 /* Confluent needs about half of this to end the offers to 10,000 nodes. */
 #define EXIT_TIMEOUT (10 * USEC_PER_SEC)
-#define EXIT_POLL    (10 * USEC_PER_MSEC)
+/* After an answer, confluent may send the next write of the same request. */
+#define EXIT_LINGER (500 * USEC_PER_MSEC)
+#define EXIT_POLL   (10 * USEC_PER_MSEC)
 
 struct caller {
 	struct list link;
@@ -183,14 +185,14 @@ static enum mirror_service bridge_service(const struct bridge *b, usec_t now)
 	return allow_answering(&b->allow, now) ? MIRROR_ANSWERS : MIRROR_MUTE;
 }
 
-static bool bridge_may_exit(const struct bridge *b)
+static bool bridge_may_exit(const struct bridge *b, usec_t now)
 {
 	if (b->agent && stream_queued(b->agent) > 0)
 		return false;
 	if (b->sm.state != BRIDGE_FOLLOWING)
 		return true;
 	return b->compliance.muted && !b->n_commits && !b->n_held &&
-	       follower_has_answered(b->follower);
+	       follower_has_answered(b->follower) && now >= b->answered_at + EXIT_LINGER;
 }
 
 static void bridge_on_work(void *arg)
@@ -213,7 +215,7 @@ static void bridge_on_work(void *arg)
 	/* what is due but could not be done waits for an answer of confluent */
 	if (mirror_wakeup(b->mirror) > now)
 		next = usec_min(next, mirror_wakeup(b->mirror));
-	if (b->exit_by && (now >= b->exit_by || bridge_may_exit(b)))
+	if (b->exit_by && (now >= b->exit_by || bridge_may_exit(b, now)))
 		loop_stop(b->loop);
 	if (b->exit_by)
 		next = usec_min(next, now + EXIT_POLL);

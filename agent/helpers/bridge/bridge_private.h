@@ -50,6 +50,7 @@ struct bridge {
 	json *lost;	  /* reports that the agent has yet to record: the nodes for each reason */
 	usec_t lost_at;	  /* when it last got some */
 	json *answers;	  /* to confluent's writes, by xid, until they are sent */
+	usec_t answered_at; /* when the last of them was ready */
 	unsigned n_commits, n_held, n_lost, n_writing;
 	int64_t syncs;
 	struct list splices;

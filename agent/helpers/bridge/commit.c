@@ -13,8 +13,8 @@
  *     REPORT_ADDRESS                  arrives, is held ............ stored, answered
  *     REPORT_PROFILE                                                   arrives, stored, barrier, answered
  *
- * Each write is fenced by the deployment that the bridge knew when it arrived (model/deployment.h). The second write knows
- * nothing of the time before, so the first is also checked when it is answered. At the end of the grace a report is given up.
+ * Both writes are fenced by the deployment that the bridge knew when the first arrived (model/deployment.h), because confluent
+ * reads the node's profile between them. At the end of the grace a report is given up.
  */
 #include "config.h"
 #include "bridge/bridge_private.h"
@@ -39,6 +39,8 @@
 #define TIMEOUT	    (30 * USEC_PER_SEC) /* of a request, and of its repetitions */
 /* A report that is stored late still gives sound servers this long to confirm it. */
 #define CONFIRM_MIN (2 * USEC_PER_SEC)
+/* The second write of a report comes within this time, even from a confluent that stalls until it is killed. */
+#define SEQUEL (120 * USEC_PER_SEC)
 /* The losses of this time share an entry of history. */
 #define LOST_PERIOD USEC_PER_SEC
 
@@ -69,6 +71,7 @@ static void commit_answer(
 	json *answer = json_set(b->answers, xid, json_new_object());
 	json *failure;
 
+	b->answered_at = loop_now(b->loop);
 	json_set_str(answer, "xid", xid);
 	json_set_null(answer, "ret");
 	failure = json_set(answer, "exc", exception ? json_new_array() : json_new_null());
@@ -274,21 +277,21 @@ static bool commit_is_applied(const struct commit *c)
 	       (progress->applied >= c->revision || (c->ticket && progress->awaited >= c->ticket));
 }
 
-static void commit_finish(struct commit *c)
+static void commit_finish(struct commit *c, usec_t now)
 {
-	const struct mirror_installer *installer;
+	struct mirror_installer *installer;
 
-	if (c->report != REPORT_ADDRESS) {
-		commit_end(c, NULL, NULL);
+	if (c->report == REPORT_ADDRESS && !c->xid) {
+		commit_end(c, "Exception", "confluent has disconnected during the report");
 		return;
 	}
-	installer = mirror_installer(c->b->mirror, c->node);
-	if (!c->xid)
-		commit_end(c, "Exception", "confluent has disconnected during the report");
-	else if (!installer || !deployment_continues(installer->deployment, c->deployment))
-		commit_end(c, "Exception", DEPLOYMENT_SUPERSEDED);
-	else
-		commit_end(c, NULL, NULL);
+	installer = c->report == REPORT_ADDRESS ? mirror_installer(c->b->mirror, c->node) : NULL;
+	if (installer) {
+		installer->reported = c->deployment;
+		installer->answer_by = c->answer_by;
+		installer->expires = now + SEQUEL;
+	}
+	commit_end(c, NULL, NULL);
 }
 
 static void commit_work(struct commit *c, usec_t now)
@@ -317,7 +320,7 @@ static void commit_work(struct commit *c, usec_t now)
 	if (c->stage < WRITTEN)
 		return;
 	if (!c->xid || commit_is_applied(c) || (c->report && now >= c->deadline))
-		commit_finish(c);
+		commit_finish(c, now);
 	else if (now >= c->deadline)
 		commit_end(c, "Exception",
 			"the change is stored, but has not reached the members' confluents in "
@@ -408,23 +411,29 @@ static bool commit_is_skipped(const struct bridge *b, const json *call)
 static void commit_note_report(struct commit *c, const json *call)
 {
 	const usec_t now = loop_now(c->b->loop);
-	const char *node = NULL;
-	const enum node_report report = node_report_of(call, &node);
+	const json *attributes = NULL;
+	const enum node_report report = node_report_of(call, &attributes);
+	const char *node = report ? json_name(attributes) : NULL;
 	struct mirror_installer *installer = report ? mirror_installer(c->b->mirror, node) : NULL;
 
 	if (!installer || (report != REPORT_DISCOVERY && !installer->deployment.identity))
 		return;
 	if (report == REPORT_KEY && !mirror_has_given(c->b->mirror, node, APIKEY_TOKEN))
 		return;
+	/* A user may set a profile in the same form as a node does that has booted without a disk. */
+	if (report == REPORT_PROFILE && now >= installer->expires &&
+		!json_get(attributes, DEPLOYMENT_PENDING))
+		return;
 	c->report = report;
 	c->node = xstrdup(node);
 	if (report != REPORT_DISCOVERY)
 		c->deployment = installer->deployment;
 	c->answer_by = now + (report == REPORT_KEY ? REPORT_KEY_TIMEOUT : REPORT_ANSWER);
-	if (report == REPORT_PROFILE && installer->reported_at)
-		c->answer_by = installer->reported_at + REPORT_ANSWER;
-	if (report == REPORT_ADDRESS || report == REPORT_PROFILE)
-		installer->reported_at = report == REPORT_ADDRESS ? now : 0;
+	if (report == REPORT_PROFILE && now < installer->expires) {
+		c->deployment = installer->reported;
+		c->answer_by = installer->answer_by;
+		installer->expires = 0;
+	}
 	/* Only agents read the arming and the sealed key, and a new key has passed the barrier when it is stored. */
 	c->translation.everywhere = report == REPORT_PROFILE;
 }

@@ -107,7 +107,9 @@ char *mirror_take_console(struct mirror *m);
 
 struct mirror_installer {
 	struct deployment deployment; /* as the agent has sent it last */
-	usec_t reported_at; /* of a REPORT_ADDRESS whose request is not over; 0: there is none */
+	/* Of the last REPORT_ADDRESS that was answered, for the REPORT_PROFILE that may follow until `expires`. */
+	struct deployment reported;
+	usec_t answer_by, expires;
 };
 /* What the bridge keeps with the node's entry, valid until the mirror changes. NULL: there is no such node. */
 struct mirror_installer *mirror_installer(struct mirror *m, const char *node);

@@ -17,7 +17,7 @@ static bool is_discovered(const char *name, bool alone)
 		       text_eq(name, "hardwaremanagement.manager"));
 }
 
-/* What a user sets arrives as a bare string. Confluent wraps most of what it sets for a node in {"value":…}. */
+/* What a user sets usually arrives as a bare string. Confluent wraps most of what it sets for a node in {"value":…}. */
 static enum node_report report_of_attribute(const json *attribute, bool alone)
 {
 	const char *name = json_name(attribute), *wrapped = message_text(attribute, "value");
@@ -41,7 +41,7 @@ static enum node_report report_of_attribute(const json *attribute, bool alone)
 	return json_text(attribute) && is_discovered(name, alone) ? REPORT_DISCOVERY : REPORT_NONE;
 }
 
-enum node_report node_report_of(const json *call, const char **ret_node)
+enum node_report node_report_of(const json *call, const json **ret_node)
 {
 	const json *tenant = json_first(json_get(call, "args"));
 	const json *nodes = tenant ? json_next(tenant) : NULL;
@@ -58,6 +58,6 @@ enum node_report node_report_of(const json *call, const char **ret_node)
 			return REPORT_NONE;
 		all = one;
 	}
-	*ret_node = json_name(node);
+	*ret_node = node;
 	return all;
 }

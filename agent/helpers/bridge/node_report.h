@@ -26,7 +26,7 @@ enum node_report {
 	REPORT_DISCOVERY, /* confluent does not repeat it, and may have changed the password of a BMC already */
 };
 
-/* Unless it returns REPORT_NONE, *ret_node points into the call. */
-enum node_report node_report_of(const json *call, const char **ret_node);
+/* Unless it returns REPORT_NONE, *ret_node is the object of the call that has the node's name and attributes. */
+enum node_report node_report_of(const json *call, const json **ret_node);
 
 #endif

@@ -34,6 +34,7 @@ struct check {
 	struct inspector_request *request; /* of periodic */
 	usec_t asked_at, facts_at; /* when the last inspection began, and the last that has ended */
 	json *opened;		   /* see check/inspect.h */
+	bool timed_out;		   /* the last periodic inspection */
 };
 
 /* The problems of a report (check/inspect.h). Rows of the scope OWN are also reported without a survey. */
@@ -140,6 +141,7 @@ static void check_on_report(const json *report, void *arg)
 
 	check->request = NULL;
 	check->facts_at = check->asked_at;
+	check->timed_out = report_flag(report, "timed_out");
 	if (json_at(report, "opened")) {
 		json_free(check->opened);
 		check->opened = json_clone(json_at(report, "opened"));
@@ -160,6 +162,11 @@ static void check_on_timer(void *arg)
 		check->request = inspector_ask(check->periodic, check_order(check),
 			CHECK_SECONDS * USEC_PER_SEC, check_on_report, check);
 	}
+}
+
+bool check_shared_files_hang(const struct check *check)
+{
+	return check->timed_out && status_is_common(check->env.status, FINDING_FILES_UNREADABLE);
 }
 
 bool check_refresh(struct check *check, usec_t since)

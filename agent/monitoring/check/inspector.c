@@ -67,6 +67,7 @@ static void request_on_deadline(void *arg)
 	char *why = xasprintf("no answer within %s", num_format_duration(request->timeout, shown));
 	CLEANUP(json_freep) json *report = report_new_failure(why);
 
+	json_set_bool(report, "timed_out", true);
 	request_end(request, report);
 }
 

@@ -68,12 +68,19 @@ def lost_reports(server):
 def test_a_node_does_not_wait_for_the_server_of_another_rack(racks, process):
     sn1, mgt1, sn2 = named(racks, "sn1", "mgt1", "sn2")
     (node,) = armed(racks, [f"beside{process}"])
-    # This key also shows that sn2 has confirmed what sn1 can't know of the time before its start.
-    running(racks, sn1, [f"before{process}"])
     with shipped.stalled(process, sn2):
         assert node.step("key", sn1)
         assert node.step("deploycfg", mgt1) and node.step("staged", sn1) and not node.step("offer", mgt1)
-    assert not any('"sn2"' in key.value for key in racks.etcd.list(racks.key("barrier/")))
+
+
+@pytest.mark.takes(15)
+def test_nor_does_it_after_a_restart_of_its_own_member(racks):
+    sn1, sn2 = named(racks, "sn1", "sn2")
+    (node,) = armed(racks, ["restarted"])
+    with shipped.stalled("confluent", sn2):
+        racks.run("nodeattrib restarted info.note=unknown")
+        sn1.agent.restart()
+        wait_until(lambda: node.step("key", sn1, 1), HANG / 2, "a key")
 
 
 @pytest.mark.takes(15)

@@ -17,6 +17,7 @@ static struct side {
 	int64_t applied, needed, asked;
 	json *needs; /* of the last question */
 	unsigned questions;
+	bool polled;
 	enum asker asker;
 	const char *other; /* NULL: no other member is active */
 } one, two;
@@ -56,6 +57,7 @@ static int on_open(struct link_stream *stream, const char *member UNUSED, const 
 {
 	if (!two.barrier)
 		return err_set(err, -EOPNOTSUPP, "collectived 0.2.0 has no service 'barrier'");
+	two.polled = json_get(subject, "poll");
 	return barrier_accept(two.barrier, stream, subject, err);
 }
 
@@ -285,7 +287,7 @@ START_TEST(the_other_member_learns_whether_a_report_waits)
 }
 END_TEST
 
-START_TEST(a_poll_is_not_held_against_the_other_confluent)
+START_TEST(a_poll_says_that_no_node_waits)
 {
 	barrier_free(one.barrier);
 	one.barrier = barrier_new(&(struct barrier_config){.loop = loop,
@@ -297,7 +299,7 @@ START_TEST(a_poll_is_not_held_against_the_other_confluent)
 	two.applied = 10;
 	barrier_wait_for_member(one.barrier, 10, "mgt2", on_done, NULL);
 	assert_ends(true);
-	ck_assert_uint_eq(two.questions, 0);
+	ck_assert(two.polled);
 }
 END_TEST
 
@@ -319,7 +321,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, many_nodes_take_several_questions);
 	tcase_add_test(t, a_question_without_a_revision_is_refused);
 	tcase_add_loop_test(t, the_other_member_learns_whether_a_report_waits, 0, 2);
-	tcase_add_test(t, a_poll_is_not_held_against_the_other_confluent);
+	tcase_add_test(t, a_poll_says_that_no_node_waits);
 	suite_add_tcase(s, t);
 	return s;
 }

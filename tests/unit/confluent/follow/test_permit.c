@@ -400,12 +400,12 @@ START_TEST(a_silenced_confluent_is_neither_killed_nor_waited_for)
 }
 END_TEST
 
-START_TEST(a_confluent_without_a_leader_is_gone_before_a_report_is_answered)
+START_TEST(a_confluent_without_a_leader_is_gone_before_a_node_reboots)
 {
 	facts.bridge.state = _i ? BRIDGE_WAITING : BRIDGE_UNREACHABLE;
 	facts.bridge.applied = 0;
 	store_key(ASKER_REPORT);
-	ck_assert(!after(PERMIT_REPORT - S));
+	ck_assert(!after(PERMIT_REPORT - S + _i * 5 * S));
 	ck_assert(after(S));
 }
 END_TEST
@@ -469,7 +469,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_pause_does_not_put_off_the_end_of_boot_offers);
 	tcase_add_test(tcase, a_silenced_confluent_is_neither_killed_nor_waited_for);
 	tcase_add_loop_test(
-		tcase, a_confluent_without_a_leader_is_gone_before_a_report_is_answered, 0, 2);
+		tcase, a_confluent_without_a_leader_is_gone_before_a_node_reboots, 0, 2);
 	tcase_add_test(tcase, a_hang_for_which_only_this_member_waits_ends_in_no_kill);
 	tcase_add_test(tcase, the_time_in_which_the_shared_files_hang_is_no_hang_of_confluent);
 	suite_add_tcase(suite, tcase);

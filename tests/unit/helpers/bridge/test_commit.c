@@ -332,19 +332,17 @@ END_TEST
 
 START_TEST(a_deployment_between_the_two_writes_of_a_report_supersedes_it)
 {
-	const bool before_the_answer = _i;
-
 	begin_outage();
 	end_outage();
-	if (before_the_answer)
-		call("set_node_attributes", ADDRESS);
-	fake_put("nodes/n1/" APIKEY_ARMED, "once");
-	send_view();
-	if (!before_the_answer)
-		call("set_node_attributes", STAGED);
+	call("set_node_attributes", ADDRESS);
 	pass(REPORT_ANSWER);
+	ck_assert(json_first(bridge.answers) && !exception());
+	json_remove(bridge.answers, "1");
+	fake_put(orders[_i].key, orders[_i].value);
+	send_view();
+	call("set_node_attributes", STAGED);
 	ck_assert_pstr_eq(exception(), "Exception");
-	ck_assert_str_eq(stored(DEPLOYMENT_PENDING), "el9");
+	ck_assert_str_eq(stored(DEPLOYMENT_STAGED), "");
 }
 END_TEST
 
@@ -365,6 +363,15 @@ START_TEST(the_reports_of_a_whole_cluster_take_no_connection_and_delay_no_other_
 }
 END_TEST
 
+START_TEST(a_profile_that_a_user_sets_is_no_report)
+{
+	begin_outage();
+	end_outage();
+	call("set_node_attributes", "{'n1':{'deployment.profile':{'value':'other'}}},false");
+	ck_assert_str_eq(stored(DEPLOYMENT_PROFILE), "other");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("bridge: writes of confluent that are repeated");
@@ -382,10 +389,11 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_report_is_given_up_with_the_grace);
 	tcase_add_loop_test(tcase, a_held_report_does_not_count_for_a_later_deployment, 0,
 		2 * ARRAY_SIZE(orders));
-	tcase_add_loop_test(
-		tcase, a_deployment_between_the_two_writes_of_a_report_supersedes_it, 0, 2);
+	tcase_add_loop_test(tcase, a_deployment_between_the_two_writes_of_a_report_supersedes_it, 0,
+		ARRAY_SIZE(orders));
 	tcase_add_test(
 		tcase, the_reports_of_a_whole_cluster_take_no_connection_and_delay_no_other_write);
+	tcase_add_test(tcase, a_profile_that_a_user_sets_is_no_report);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }
