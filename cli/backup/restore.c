@@ -24,10 +24,19 @@
 #include "cli/frame/rows.h"
 #include "wire/json.h"
 
+#define DISARM " (to disarm: nodedeploy -c NODERANGE)"
+
 enum source { SOURCE_DUMP, SOURCE_FILE, SOURCE_LISTED };
 
-static void restore_print_losses(FILE *out, const json *answer, bool preview)
+static void restore_print_effects(FILE *out, const json *answer, bool preview)
 {
+	if (!preview)
+		output_print_lines(out, "Changed: ", json_at(answer, "effects"), "");
+	output_print_lines(out, "", json_at(answer, "locked"), "");
+	output_print_lines(out, "Warning: ", json_at(answer, "armed"),
+		preview ? " by this restore (--keep-managers keeps the deployment state)" : DISARM);
+	output_print_lines(out, "Warning: ", json_at(answer, "created_armed"),
+		preview ? " by this restore" : DISARM);
 	output_print_lines(out,
 		preview ? "Secrets that would be lost by " : "Warning: secrets were lost by ",
 		json_at(answer, "lost_secrets"), "");
@@ -56,8 +65,10 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 		fprintf(call->err, "%lld %s left out\n", (long long)left_out,
 			left_out == 1 ? "secret or hash was" : "secrets and hashes were");
 	if (!upload->preview)
-		restore_print_losses(call->err, answer, false);
+		restore_print_effects(call->err, answer, false);
 	if (call_option(call, "json")) {
+		static const char *const lists[] = {
+			"effects", "armed", "created_armed", "locked", "lost_secrets"};
 		struct rows rows;
 
 		(void)!json_bool(answer, "changed", &changed, NULL);
@@ -65,16 +76,17 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 			json_set_str(result, "status", status);
 		json_set_number(result, "left_out", left_out);
 		json_set_bool(result, "changed", changed);
-		if (json_at(answer, "lost_secrets"))
-			json_set(result, "lost_secrets",
-				json_clone(json_at(answer, "lost_secrets")));
+		for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+			if (json_at(answer, lists[i]))
+				json_set(result, lists[i], json_clone(json_at(answer, lists[i])));
+		}
 		if (json_at(answer, "undo"))
 			json_set_str(result, "undo", answer_text(answer, "undo"));
 		rows_begin(&rows, call, NULL);
 		rows_end(&rows, result);
 	} else if (upload->preview) {
 		restore_print_changes(call->out, result, false);
-		restore_print_losses(call->out, answer, true);
+		restore_print_effects(call->out, answer, true);
 		output_line(call->out, "%s; nothing was written", answer_text(result, "status"));
 	} else {
 		output_line(call->out, "%s", status);
@@ -118,10 +130,18 @@ static int restore_send(
 	return command_failed(upload->call, err.text);
 }
 
+/* Where questions are asked; NULL: the restore goes on without them. */
+static FILE *restore_asks_at(struct call *call)
+{
+	return call_option(call, "yes") ? NULL : restore_terminal(call);
+}
+
 /* The way back is printed before anything is written, because an interrupted restore needs it most. */
 static int restore_send_undoably(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
 {
+	struct call *call = upload->call;
+	FILE *terminal = restore_asks_at(call);
 	CLEANUP(freep) char *undo = NULL;
 	int status;
 
@@ -130,6 +150,12 @@ static int restore_send_undoably(
 	upload->offers_copy = false;
 	if (status != CLI_OK || !json_text(json_at(*ret_answer, "needs_copy")))
 		return status;
+	/* With --replace, restore_confirm() has asked already. */
+	if (terminal && json_at(*ret_answer, "armed") && !call_option(call, "replace")) {
+		restore_print_effects(terminal, *ret_answer, true);
+		if (!ask_continue(call, terminal))
+			return CLI_FAILED;
+	}
 	undo = restore_copy_make(upload, answer_text(*ret_answer, "needs_copy"));
 	if (!undo)
 		return CLI_FAILED;
@@ -141,7 +167,7 @@ static int restore_send_undoably(
 	return status;
 }
 
-/* Asks if the restore would delete an object or a secret. *ret_preview stays NULL with an older agent. */
+/* Asks if the restore would delete an object or a secret, or arm a node. *ret_preview stays NULL with an older agent. */
 static int restore_confirm(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_preview)
 {
@@ -158,11 +184,11 @@ static int restore_confirm(
 	if (status == CLI_OK) {
 		*ret_preview = restore_preview(upload->changes);
 		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0 &&
-			!json_at(answer, "lost_secrets"))
+			!json_at(answer, "lost_secrets") && !json_at(answer, "armed"))
 			return CLI_OK;
 		output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
 		restore_print_changes(terminal, *ret_preview, true);
-		restore_print_losses(terminal, answer, true);
+		restore_print_effects(terminal, answer, true);
 	}
 	output_line(terminal, "%s",
 		status == CLI_OK ? answer_text(*ret_preview, "status")
@@ -179,8 +205,7 @@ static int restore_run(
 	CLEANUP(json_freep) json *preview = NULL;
 	int status = CLI_OK;
 
-	if (call_option(call, "replace") && !upload->preview && !call_option(call, "yes") &&
-		restore_terminal(call))
+	if (call_option(call, "replace") && !upload->preview && restore_asks_at(call))
 		status = restore_confirm(upload, source, name, &preview);
 	upload->deletes = json_at(preview, "deletes");
 	if (status == CLI_OK)

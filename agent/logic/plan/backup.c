@@ -21,6 +21,7 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "noderange/noderange_progress.h"
+#include "plan/backup_deployment.h"
 #include "plan/backup_object.h"
 
 #define BACKUP_SLICE 256 /* objects in one call of backup_check() */
@@ -528,6 +529,35 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 			 : NULL;
 }
 
+const struct backup_object *backup_find_written(
+	const struct backup *backup, bool node, const char *name)
+{
+	const struct backup_object *object = backup_find(backup_objects(backup, node), name);
+
+	return object && !object->existing ? object : NULL;
+}
+
+void backup_override(struct backup_object *object, const char *name, const char *text)
+{
+	const struct backup_value *former = backup_find_value(object, name);
+	size_t i = former ? (size_t)(former - object->values) : object->n;
+
+	if (former) {
+		backup_value_done(&object->values[i]);
+	} else {
+		object->values = xgrow(object->values, object->n, sizeof(*object->values));
+		object->n++;
+	}
+	object->values[i] = (struct backup_value){
+		.attribute = attribute_find(name),
+		.name = xstrdup(name),
+		.text = xstrdup(text),
+		.len = strlen(text),
+		.protection = PLAN_CLEAR_TEXT,
+	};
+	qsort(object->values, object->n, sizeof(*object->values), backup_compare_values);
+}
+
 bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed)
 {
 	return backup->options.same_secret(key, sealed, "", backup->options.arg);
@@ -540,6 +570,8 @@ bool backup_deletes(const struct backup *backup, const struct backup_object *obj
 		(node && text_eq(name, BACKUP_INDEX)))
 		return false;
 	if (object->partial || (backup->options.keep_state && attribute_is_state(name)))
+		return false;
+	if (object->locked && backup_is_deployment_state(name))
 		return false;
 	return !backup->options.config || attribute_is_config(name);
 }
@@ -1117,10 +1149,19 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
 }
 
 /* For an object that exists. One that does not has no state to keep, and gets that of the backup. */
-static void backup_keep_state(const struct backup *backup, struct backup_object *object)
+static void backup_keep_state(const struct backup *backup, const struct db *db,
+	struct backup_object *object, bool node, uint32_t number)
 {
+	/* The check begins again with another database, and must not drop what the lock has added. */
+	if (object->locked)
+		return;
 	for (size_t i = 0; i < object->n && backup->options.keep_state; i++)
 		object->values[i].keep |= attribute_is_state(object->values[i].name);
+	/* A group with a noderange can't have attributes. Its former nodes get the lock themselves. */
+	if (object->dynamic)
+		return;
+	if (backup_respect_lock(backup, db, object, node, number) && backup->options.locked)
+		backup->options.locked(node ? "node" : "group", object->name, backup->options.arg);
 }
 
 /* ---- groups ---- */
@@ -1163,7 +1204,7 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 		backup->groups.n_existing++;
 		return;
 	}
-	backup_keep_state(backup, object);
+	backup_keep_state(backup, db, object, false, group);
 	if (plan_group_check(db, group, &err) < 0)
 		backup_problem(backup, "group %s: %s", object->name, err.text);
 	else if (object->dynamic)
@@ -1282,7 +1323,7 @@ static void backup_check_other(struct backup *backup, const struct db *db, uint3
 	int64_t number;
 
 	if (object)
-		backup_keep_state(backup, object);
+		backup_keep_state(backup, db, object, true, node);
 	if (!object && backup->mode == BACKUP_REPLACE) {
 		plan_names_add(&backup->gone_nodes, name);
 		return;

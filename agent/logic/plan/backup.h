@@ -58,6 +58,8 @@ struct backup_options {
 	bool config;	 /* only attributes for which attribute_is_config() holds are deleted */
 	/* backup_check() calls it for each change that a restore would make, never with a hidden value. May be NULL. */
 	void (*preview)(const char *kind, const char *name, const char *change, void *arg);
+	/* backup_check() calls it for each node or group whose lock prevents a change. May be NULL. */
+	void (*locked)(const char *kind, const char *name, void *arg);
 	/* For BACKUP_FILL and backup_each_loss(). True: the sealed text under this key of the database is that secret. */
 	bool (*same_secret)(const char *key, const char *sealed, const char *clear, void *arg);
 	void *arg;

@@ -23,14 +23,6 @@ struct search {
 	void *arg;
 };
 
-static const struct backup_object *loss_written(
-	const struct backup *backup, bool node, const char *name)
-{
-	const struct backup_object *object = backup_find(backup_objects(backup, node), name);
-
-	return object && !object->existing ? object : NULL;
-}
-
 static enum outcome loss_classify(const struct search *s, bool node, const char *name,
 	const char *attribute, const char *text)
 {
@@ -46,7 +38,7 @@ static enum outcome loss_classify(const struct search *s, bool node, const char 
 static enum outcome loss_outcome(
 	const struct search *s, bool node, const char *name, const char *attribute)
 {
-	const struct backup_object *object = loss_written(s->backup, node, name);
+	const struct backup_object *object = backup_find_written(s->backup, node, name);
 	const struct backup_value *value = object ? backup_find_value(object, attribute) : NULL;
 	struct db_value own;
 	uint32_t number;
@@ -100,8 +92,8 @@ static bool loss_on_value(const char *attribute, const struct db_value *value, v
 void backup_each_loss(const struct backup *backup, const struct db *db, uint32_t node,
 	backup_loss_fn *fn, void *arg)
 {
-	struct search s = {
-		backup, db, node, loss_written(backup, true, db_node_name(db, node)), fn, arg};
+	struct search s = {backup, db, node,
+		backup_find_written(backup, true, db_node_name(db, node)), fn, arg};
 
 	if (s.object || backup_mode(backup) != BACKUP_REPLACE)
 		db_node_each(db, node, loss_on_value, &s);

@@ -31,6 +31,8 @@ struct backup_object {
 	bool existing;		  /* the database has it, and it stays as it is */
 	bool partial;  /* BACKUP_FILL: the database has the node, and it gets what it lacks */
 	bool selected; /* by backup_select() */
+	bool locked;   /* its deployment state stays (plan/backup_deployment.h) */
+	bool differs;  /* the plan has made a unit for it */
 	/* If it needs several units: */
 	bool begun;	   /* one was applied */
 	size_t done, next; /* values that are written, and that will be after the present unit */
@@ -46,6 +48,11 @@ const struct backup_objects *backup_objects(const struct backup *backup, bool no
 /* Both return NULL if the backup lacks it. */
 struct backup_object *backup_find(const struct backup_objects *objects, const char *name);
 const struct backup_value *backup_find_value(const struct backup_object *object, const char *name);
+/* Returns NULL if the restore does not write this node or group. */
+const struct backup_object *backup_find_written(
+	const struct backup *backup, bool node, const char *name);
+/* Gives a complete object this text for an attribute that is not hidden, whatever the backup had. */
+void backup_override(struct backup_object *object, const char *name, const char *text);
 /* True: the sealed text under this key of the database is that of an empty secret. */
 bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed);
 /* Returns how many new node numbers the restore needs. They must be greater than *ret_above. */

@@ -1,5 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/backup.c %D%/backup.h %D%/backup_object.h \
+	%D%/backup_deployment.c %D%/backup_deployment.h \
 	%D%/backup_edit.c %D%/backup_edit.h \
 	%D%/backup_loss.c %D%/backup_loss.h \
 	%D%/move.c %D%/move.h \

@@ -21,6 +21,7 @@
 
 #include "base/text.h"
 #include "model/keys.h"
+#include "plan/backup_deployment.h"
 #include "plan/backup_object.h"
 
 #define STAGES 3
@@ -218,11 +219,16 @@ static int plan_restore_work(
 		unit_compare(unit, PLAN_UNCHANGED, r.prefix, db_revision(db));
 	else
 		plan_compare_none(db, r.prefix, unit);
+	/* It may have been locked since the check. A lock that it only inherits by now may be the backup's. */
+	if (r.exists && !r.object->begun && !r.object->dynamic &&
+		backup_has_own_lock(db, r.node, r.number))
+		backup_respect_lock(plan->backup, db, r.object, r.node, r.number);
 	rc = r.node ? restore_node(&r, err) : restore_group(&r, err);
 	if (rc < 0)
 		return rc;
 	restore_put_values(&r);
 	job->more = r.more;
+	r.object->differs |= r.changes;
 	return r.changes ? WORK_UNIT : WORK_NOTHING;
 }
 
@@ -294,6 +300,10 @@ void plan_restored(const struct plan *plan, size_t *ret_nodes, size_t *ret_group
 		const struct job *job = &plan->jobs[i];
 
 		if (job->state != JOB_APPLIED)
+			continue;
+		/* In an empty collective the group of all nodes counts as new, although it exists. */
+		if (!restore_object(plan, job)->differs &&
+			backup_mode(plan->backup) != BACKUP_INTO_EMPTY)
 			continue;
 		if (job->group)
 			(*ret_groups)++;

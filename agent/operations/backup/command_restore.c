@@ -30,6 +30,9 @@
  * With "offers_copy":true, a restore that would overwrite or delete writes nothing, and answers {"needs_copy":FOLDER}. The
  * client saves the database below that folder, and begins again. "exact":true restores such a copy.
  *
+ * The answer has lines for people in "effects", "armed", "created_armed", "locked" and "lost_secrets". That with
+ * "needs_copy" has them, too, so that the client can ask before it begins again.
+ *
  * Failures: a new `begin` replaces an upload that another client has not committed yet. An upload that gets no
  * request for 2 minutes is dropped. A commit continues when its client goes away; the log shows the result.
  */
@@ -62,6 +65,7 @@
 #include "io/worker.h"
 #include "model/db.h"
 #include "plan/backup.h"
+#include "plan/backup_deployment.h"
 #include "plan/backup_loss.h"
 #include "plan/plan.h"
 #include "trust/seal.h"
@@ -85,8 +89,10 @@ struct restore {
 	bool dry_run, preview, offers_copy;
 	bool overwrites; /* something that exists is changed or deleted */
 	struct restore_summary *summary, *losses;
-	uint32_t next_node; /* in the search for losses */
-	bool summarized;    /* both summaries have all changes */
+	struct restore_summary *armed, *created_armed, *locked;
+	char *last_changed; /* the kind and name of the object that was counted last */
+	uint32_t next_node; /* in the search for losses and armed nodes */
+	bool summarized;    /* the summaries have all changes */
 	bool changed;	    /* a node, group or account was written */
 	uint64_t deletes;   /* the most objects that may be deleted */
 	json *changes;	    /* of a preview, not sent yet; NULL: none */
@@ -128,6 +134,10 @@ static void restore_done(void *work)
 	json_free(r->changes);
 	restore_summary_free(r->summary);
 	restore_summary_free(r->losses);
+	restore_summary_free(r->armed);
+	restore_summary_free(r->created_armed);
+	restore_summary_free(r->locked);
+	free(r->last_changed);
 	if (r->entry)
 		history_release(r->entry);
 	for (size_t i = 0; i < r->counts.deleted_groups; i++)
@@ -179,6 +189,29 @@ static void restore_on_loss(const char *node, const char *attribute, const char 
 	restore_summary_add(r->losses, "node", node, what);
 }
 
+static void restore_on_locked(const char *kind, const char *name, void *arg)
+{
+	struct restore *r = arg;
+
+	restore_summary_add(
+		r->locked, kind, name, "locked, so the lock and the deployment state are kept");
+}
+
+/* Counts each node and group that is created or changed once. The changes of an object are adjacent. */
+static void restore_count(struct restore *r, const char *kind, const char *name, const char *change)
+{
+	CLEANUP(freep) char *object = xasprintf("%s %s", kind, name);
+
+	if (text_eq(change, BACKUP_DELETED) || text_eq(object, r->last_changed))
+		return;
+	free(r->last_changed);
+	r->last_changed = TAKE(object);
+	if (text_eq(kind, "node"))
+		r->counts.nodes++;
+	else if (text_eq(kind, "group"))
+		r->counts.groups++;
+}
+
 static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
 {
 	struct restore *r = arg;
@@ -187,6 +220,11 @@ static void restore_on_change(const char *kind, const char *name, const char *ch
 	if (!text_starts(kind, "user") || !text_eq(change, BACKUP_CREATED))
 		restore_summary_add_change(r->summary, kind, name, change);
 	r->overwrites |= restore_overwrites(r, kind, change);
+	restore_count(r, kind, name, change);
+	if (text_eq(kind, "node") && text_eq(change, BACKUP_CREATED) &&
+		backup_arms(r->backup, command_db(r->cmd, NULL), name))
+		restore_summary_add(
+			r->created_armed, kind, name, "created, and armed for deployment");
 	if (!r->preview)
 		return;
 	/* those of an upload have to wait for its commit */
@@ -329,6 +367,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		(object && r->mode == BACKUP_ADD))
 		return err_set(err, -EINVAL,
 			"'only' requires the mode \"merge\", and \"add\" takes no options");
+	options.locked = restore_on_locked;
 	options.same_secret = restore_same_secret;
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
@@ -375,6 +414,9 @@ static void restore_begin(struct command *cmd)
 	r->offers_copy = offers_copy;
 	r->summary = restore_summary_new();
 	r->losses = restore_summary_new();
+	r->armed = restore_summary_new();
+	r->created_armed = restore_summary_new();
+	r->locked = restore_summary_new();
 	r->snapshot_request =
 		text_eq(json_text(json_get(message, "step")), "snapshot") ? message : NULL;
 	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
@@ -596,6 +638,15 @@ static void restore_audit(const struct restore *r)
 			peer->user, peer->name);
 }
 
+static void restore_answer_lines(
+	struct restore *r, const char *name, const struct restore_summary *summary)
+{
+	const json *lines = restore_summary_lines(summary);
+
+	if (json_first(lines))
+		json_set(r->answer, name, json_clone(lines));
+}
+
 static void restore_on_checked(struct restore *r, const struct db *db)
 {
 	const char *const *names;
@@ -615,8 +666,12 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		return;
 	}
 	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
-	if (json_first(restore_summary_lines(r->losses)))
-		json_set(r->answer, "lost_secrets", json_clone(restore_summary_lines(r->losses)));
+	restore_answer_lines(r, "lost_secrets", r->losses);
+	restore_answer_lines(r, "armed", r->armed);
+	restore_answer_lines(r, "created_armed", r->created_armed);
+	restore_answer_lines(r, "locked", r->locked);
+	if (!r->dry_run && (r->overwrites || r->mode != BACKUP_INTO_EMPTY))
+		restore_answer_lines(r, "effects", r->summary);
 	restore_copy_gone_groups(r);
 	r->counts.deleted_nodes = backup_gone_nodes(r->backup, &names);
 	if (r->counts.deleted_nodes + r->counts.deleted_groups +
@@ -628,16 +683,14 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		return;
 	}
 	if (r->dry_run) {
-		r->counts.nodes =
-			backup_node_count(r->backup) - backup_existing_count(r->backup, true);
-		r->counts.groups =
-			backup_group_count(r->backup) - backup_existing_count(r->backup, false);
+		if (r->mode == BACKUP_INTO_EMPTY)
+			r->counts.groups = backup_group_count(r->backup);
 		restore_succeed(r->cmd);
 		return;
 	}
 	if (r->offers_copy && r->overwrites) {
-		command_reply(r->cmd, json_new_object_with("needs_copy",
-					      json_new_str(r->env->rt->conf->paths.state_dir)));
+		json_set_str(r->answer, "needs_copy", r->env->rt->conf->paths.state_dir);
+		command_reply(r->cmd, TAKE(r->answer));
 		return;
 	}
 	restore_audit(r);
@@ -666,14 +719,20 @@ static bool restore_prepare(struct restore *r, const struct db *db)
 	if (backup_problem_count(r->backup) > 0)
 		return false;
 	if (r->overwrites && !r->summarized && bitset_next(db_nodes(db), r->next_node, &node)) {
+		const char *name = db_node_name(db, node);
+
 		backup_each_loss(r->backup, db, node, restore_on_loss, r);
+		if (backup_arms(r->backup, db, name))
+			restore_summary_add(r->armed, "node", name, "armed for deployment");
 		r->next_node = node + 1;
 		return true;
 	}
 	if (!r->summarized)
 		r->write_accounts = restore_accounts_plan(r->accounts);
 	r->summarized = true;
-	return restore_summary_fold(r->losses) || restore_summary_fold(r->summary);
+	return restore_summary_fold(r->losses) || restore_summary_fold(r->summary) ||
+	       restore_summary_fold(r->armed) || restore_summary_fold(r->created_armed) ||
+	       restore_summary_fold(r->locked);
 }
 
 static void restore_check(struct command *cmd)

@@ -17,7 +17,7 @@ struct restore_accounts {
 	struct restore_reader *reader;
 	enum backup_mode mode;
 	struct accounts_change *change; /* NULL: the plan has it */
-	bool has_uuid;
+	bool has_uuid, has_accounts;
 	bool left_out;			 /* an account could not be decrypted */
 	char *other_uuid;		 /* of the collective, if it stays and differs */
 	size_t restored[2], existing[2]; /* by kind */
@@ -257,6 +257,8 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	if (rc == 0 && r->mode == BACKUP_ADD)
 		note_existing(r, kind, name, attributes);
 	else if (rc >= 0)
+		r->has_accounts = true;
+	if (rc > 0 || (rc == 0 && r->mode == BACKUP_INTO_EMPTY))
 		r->restored[kind]++;
 	return rc;
 }
@@ -350,7 +352,7 @@ static void delete_others(struct restore_accounts *r, enum account_kind kind)
 
 struct plan *restore_accounts_plan(struct restore_accounts *r)
 {
-	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
+	bool any = r->has_accounts;
 
 	if ((any || r->reader->config || r->reader->exact) && !r->left_out &&
 		r->mode == BACKUP_REPLACE) {
