@@ -23,6 +23,7 @@
 #include "expression/attribute.h"
 #include "expression/expression.h"
 #include "model/account_rules.h"
+#include "model/db.h"
 #include "noderange/noderange.h"
 #include "plan/backup_edit.h"
 #include "wire/json.h"
@@ -317,6 +318,8 @@ static json *dump_config_entry(
 		dump_config_mark_account(config, name);
 	if (text_eq(kind, "group"))
 		d->groups_use_index = uses_index;
+	if (text_eq(kind, "group") && text_eq(name, DB_EVERYTHING))
+		json_set_null(json_set(config, BACKUP_EDIT_STRICT, json_new_object()), "value");
 	if (!uses_index)
 		json_remove(config, INDEX);
 	return config;

@@ -9,6 +9,7 @@
 #include "cli/backup/dump_files.h"
 #include "cli/frame/commands.h"
 #include "expression/attribute.h"
+#include "plan/backup_edit.h"
 #include "wire/json_lines.h"
 
 static const char *const sections[] = {"nodegroups", "nodes", "usergroups", "users", NULL};
@@ -20,14 +21,55 @@ static size_t config_line(const struct restore_files *f, const json *member)
 	return json_line(f->text, f->main, member);
 }
 
-static int config_refuse(
-	const struct restore_files *f, const json *member, const char *why, struct err *err)
+/* An object is no comment, because a user may have such a name. */
+bool restore_config_is_comment(const json *member)
+{
+	return text_starts(json_name(member), "_comment") && !json_is_object(member);
+}
+
+json *restore_config_without_comments(const json *value)
+{
+	const json *it;
+	json *copy;
+
+	if (!json_is_object(value))
+		return json_clone(value);
+	copy = json_new_object();
+	json_foreach (it, value) {
+		if (!restore_config_is_comment(it))
+			json_set(copy, json_name(it), restore_config_without_comments(it));
+	}
+	return copy;
+}
+
+/* True: the file announces marks, or has one, as a file of release 0.5.0 may. */
+static bool config_has_mark(const json *object)
+{
+	const json *it;
+
+	if (!json_is_object(object))
+		return false;
+	json_foreach (it, object) {
+		if (config_has_mark(it))
+			return true;
+	}
+	return json_get(json_get(object, BACKUP_EDIT_STRICT), "value") ||
+	       json_text(json_get(object, BACKUP_EDIT_MARK));
+}
+
+/* Refuses a strict file, and adds a note to any other. */
+static int config_fault(
+	struct restore_files *f, const json *member, const char *why, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
-
-	return err_set(err, -EINVAL, DUMP_CONFIG ", line %zu: \"%s\" %s; nothing was written",
-		config_line(f, member),
+	CLEANUP(freep)
+	char *text = xasprintf(DUMP_CONFIG ", line %zu: \"%s\" %s", config_line(f, member),
 		text_printable(json_name(member), strlen(json_name(member)), shown), why);
+
+	if (f->strict)
+		return err_set(err, -EINVAL, "%s; nothing was written", text);
+	json_add_str(f->notes, text);
+	return 0;
 }
 
 /* Returns a member, at any depth, whose name its object has twice; NULL: none. */
@@ -39,6 +81,8 @@ static const json *config_find_duplicate(const json *object)
 	const json *found = NULL;
 
 	for (size_t i = 0; i < n && !found; i++) {
+		if (restore_config_is_comment(members[i]))
+			continue;
 		if (i > 0 && text_eq(json_name(members[i - 1]), json_name(members[i])))
 			return members[i];
 		found = config_find_duplicate(members[i]);
@@ -46,26 +90,36 @@ static const json *config_find_duplicate(const json *object)
 	return found;
 }
 
-int restore_config_check(const struct restore_files *f, struct err *err)
+static int config_check_section(struct restore_files *f, const json *section, struct err *err)
+{
+	if (restore_config_is_comment(section))
+		return 0;
+	if (!text_is_among(json_name(section), sections))
+		return config_fault(f, section,
+			"is not a section: expected nodegroups, nodes, usergroups or users", err);
+	if (!json_is_object(section))
+		return config_fault(
+			f, section, "must be an object: write {} for an empty one", err);
+	return 0;
+}
+
+int restore_config_check(struct restore_files *f, struct err *err)
 {
 	const json *it = config_find_duplicate(f->main);
 
-	if (it)
-		return config_refuse(f, it, "appears twice: remove one", err);
+	f->strict = config_has_mark(f->main);
+	f->notes = json_new_array();
+	if (it && config_fault(f, it, "appears twice: remove one", err) < 0)
+		return -EINVAL;
 	json_foreach (it, f->main) {
-		if (!text_is_among(json_name(it), sections))
-			return config_refuse(f, it,
-				"is not a section: expected nodegroups, nodes, usergroups or users",
-				err);
-		if (!json_is_object(it))
-			return config_refuse(
-				f, it, "must be an object: write {} for an empty one", err);
+		if (config_check_section(f, it, err) < 0)
+			return -EINVAL;
 	}
 	json_foreach (it, json_get(f->main, "nodegroups")) {
 		const json *nodes = json_get(it, "nodes");
 
 		if (nodes)
-			return config_refuse(f, nodes,
+			return config_fault(f, nodes,
 				"has no effect here: add the group to the \"groups\" of each node",
 				err);
 	}
@@ -74,8 +128,17 @@ int restore_config_check(const struct restore_files *f, struct err *err)
 
 int restore_config_check_complete(const struct restore_files *f, struct err *err)
 {
+	bool needs_all = f->strict;
+	const json *it;
+
+	json_foreach (it, f->main) {
+		if (json_is_object(it) && !text_is_among(json_name(it), sections))
+			needs_all = true;
+	}
 	for (size_t i = 0; sections[i]; i++) {
-		if (!json_get(f->main, sections[i]))
+		if (!needs_all && !text_eq(sections[i], "nodes"))
+			continue;
+		if (!json_at(f->main, sections[i]))
 			return err_set(err, -EINVAL,
 				DUMP_CONFIG " lacks \"%s\"; to delete them all, write \"%s\": {}",
 				sections[i], sections[i]);
@@ -90,7 +153,7 @@ bool restore_config_has_state(const struct restore_files *f)
 	json_foreach (section, f->main) {
 		json_foreach (object, section) {
 			json_foreach (it, object) {
-				if (attribute_is_state(json_name(it)))
+				if (json_name(it) && attribute_is_state(json_name(it)))
 					return true;
 			}
 		}

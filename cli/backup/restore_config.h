@@ -7,9 +7,14 @@
 
 #include "cli/backup/restore_files.h"
 
-/* -EINVAL: a restore would ignore a part of the file. */
-int restore_config_check(const struct restore_files *f, struct err *err) MUST_CHECK;
-/* -EINVAL: a section is missing, so --replace would delete all that belongs there. */
+/* True: the member of a JSON object is a comment, at any depth. */
+bool restore_config_is_comment(const json *member);
+/* Returns a copy without comments. The caller frees it. */
+json *restore_config_without_comments(const json *value);
+/* Sets f->strict. -EINVAL: a restore would ignore a part of a strict file. Any other file gets notes. */
+int restore_config_check(struct restore_files *f, struct err *err) MUST_CHECK;
+/* -EINVAL: a section is missing, so --replace would delete all that belongs there. A file that is not strict
+ * needs only "nodes", unless it has an unknown section, which may be the missing one. */
 int restore_config_check_complete(const struct restore_files *f, struct err *err) MUST_CHECK;
 /* True: somebody has added a manager or the state of a deployment to the file. */
 bool restore_config_has_state(const struct restore_files *f);

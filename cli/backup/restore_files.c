@@ -241,11 +241,17 @@ static int sort_part(
 	const json *main, const char *name, const json ***ret, size_t *ret_n, struct err *err)
 {
 	const json *part = json_at(main, name);
+	size_t all;
 
 	if (part && !json_is_object(part))
 		return err_set(err, -EINVAL, DUMP_MAIN ": '%s': expected an object, found %s", name,
 			json_type_name(part));
-	*ret = answer_sorted(part, ret_n);
+	*ret = answer_sorted(part, &all);
+	*ret_n = 0;
+	for (size_t i = 0; i < all; i++) {
+		if (!restore_config_is_comment((*ret)[i]))
+			(*ret)[(*ret_n)++] = (*ret)[i];
+	}
 	return 0;
 }
 
@@ -446,8 +452,9 @@ size_t restore_files_check(const struct restore_files *f, FILE *err)
 		const char *name = json_name(it);
 		size_t n = json_count(it);
 
-		if (n > 0 && !text_eq(name, "nodes") && !text_eq(name, "nodegroups") &&
-			!text_eq(name, "users") && !text_eq(name, "usergroups"))
+		if (n > 0 && !f->config && !text_eq(name, "nodes") &&
+			!text_eq(name, "nodegroups") && !text_eq(name, "users") &&
+			!text_eq(name, "usergroups"))
 			output_line(err,
 				"%s: %zu entr%s not restored: the collective does not store %s",
 				name, n, n == 1 ? "y is" : "ies are", n == 1 ? "it" : "them");

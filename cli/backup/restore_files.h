@@ -20,10 +20,11 @@ struct restore_files {
 	json *keys;	   /* NULL: there is no keys.json */
 	json *globals;	   /* NULL: there is no globals.json */
 	json *members;	   /* NULL: there is no collective.json that can be read */
-	json *notes;	   /* about what was repaired; NULL: the backup is not confluent's */
+	json *notes;	   /* about what was repaired or is ignored; may be NULL */
 	bool of_confluent; /* confluentdbutil has written the backup */
 	bool view;	   /* of a following confluent (cli/backup/restore_view.h) */
 	bool config;	   /* it is from dump --config */
+	bool strict;	   /* and its release marks unedited values (plan/backup_edit.h) */
 	/* Sorted by name (strcmp()). */
 	const json **nodes, **groups, **users, **usergroups;
 	size_t n_nodes, n_groups, n_users, n_usergroups;

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "cli/backup/backup.h"
 #include "cli/backup/dump_files.h"
+#include "cli/backup/restore_config.h"
 #include "cli/backup/restore_files.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/frame/client.h"
@@ -107,6 +108,7 @@ static json *upload_mode(const struct restore_upload *u)
 	json_set_bool(mode, "preview", u->preview);
 	json_set_bool(mode, "keep_managers", u->keep_managers);
 	json_set_bool(mode, "config", u->files->config);
+	json_set_bool(mode, "strict", u->files->strict);
 	json_set_str(mode, "only", u->only);
 	if (u->deletes)
 		json_set(mode, "deletes", json_clone(u->deletes));
@@ -239,7 +241,8 @@ static bool upload_may_manage(const struct restore_upload *u, const json *node)
 /* The entry for the agent, without the "nodes" of a group, because the nodes have "groups". */
 static json *upload_make_entry(struct restore_upload *u, const json *object, bool node)
 {
-	json *entry = json_clone(object);
+	json *entry =
+		u->files->config ? restore_config_without_comments(object) : json_clone(object);
 
 	while (!node && json_get(entry, "nodes"))
 		json_remove(entry, "nodes");

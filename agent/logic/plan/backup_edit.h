@@ -3,6 +3,10 @@
  *
  * A database may hold what commands refuse, because an import takes all that confluent had. The dump gives such a value a
  * mark that depends on its text. So the unedited line can be restored anywhere, and an edited one is checked.
+ *
+ * Release 0.4.0 wrote no marks, so in its files an edit can't be told from a stored value, and a failed check is only a
+ * note. Later dumps therefore announce their marks with BACKUP_EDIT_STRICT. That is an attribute of the group of all
+ * nodes whose value is null, because all releases skip such an attribute, whereas 0.5.0 refuses a further section.
  */
 #ifndef PLAN_BACKUP_EDIT_H
 #define PLAN_BACKUP_EDIT_H
@@ -11,7 +15,8 @@
 
 #include "base/err.h"
 
-#define BACKUP_EDIT_MARK "unedited" /* beside "value", "expression" or "role" */
+#define BACKUP_EDIT_MARK   "unedited" /* beside "value", "expression" or "role" */
+#define BACKUP_EDIT_STRICT "_strict"
 
 struct backup_edit {
 	bool node, expression;

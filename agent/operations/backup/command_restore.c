@@ -14,9 +14,9 @@
  *     {…,"step":"snapshot",…as begin…,"name":NAME | "file":PASSED,"prefix":TEXT|null}   as commit
  *     {…,"step":"await","revision":TEXT}                        {"status":"current"}
  *
- * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"deletes":N}. An agent
- * before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore everything. A preview is a
- * dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
+ * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"strict":false,
+ * "deletes":N}. An agent before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore
+ * everything. A preview is a dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
  * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,
@@ -360,6 +360,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 	if (json_bool_or(object, "preview", false, &r->preview, err) < 0 ||
 		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
 		json_bool_or(object, "config", false, &options.config, err) < 0 ||
+		json_bool_or(object, "strict", false, &r->reader.strict, err) < 0 ||
 		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
 		json_str_or(object, "only", NULL, &only, err) < 0)
 		return -EINVAL;

@@ -237,8 +237,14 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		r->reader->left_out++;
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
 	}
-	if (r->reader->config && check_edited(r, kind, name, attributes, err) < 0)
-		return -EINVAL;
+	if (r->reader->config && check_edited(r, kind, name, attributes, err) < 0) {
+		char shown[TEXT_PRINTABLE_MAX];
+
+		if (r->reader->strict)
+			return -EINVAL;
+		backup_note(r->reader->backup, RESTORE_UNCHECKED "%s %s: %s", account_noun(kind),
+			text_printable(name, strlen(name), shown), err->text);
+	}
 	if (r->reader->config && !json_get(attributes, ACCOUNT_HASH)) {
 		add_present_attributes(r, kind, name, attributes);
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;

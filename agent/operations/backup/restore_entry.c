@@ -192,14 +192,21 @@ static void read_text(
 	same = restore_entry_own(r, attribute, &own) && text_eq(own.text, text) &&
 	       edit.expression == (own.kind != DB_PLAIN);
 	/* A group is dynamic only if the backup has the text of its noderange. */
-	if (same && !text_eq(attribute, "noderange"))
+	if (same && !text_eq(attribute, "noderange")) {
 		backup_value(backup, attribute, BACKUP_KEEP, "", 0);
-	else if (same || text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark))
-		backup_value(backup, attribute, form, text, strlen(text));
-	else if (strstr(err.text, attribute))
-		backup_problem(backup, "%s", err.text);
-	else
-		backup_problem(backup, "%s: %s", attribute, err.text);
+		return;
+	}
+	if (!same && !text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark)) {
+		if (!strstr(err.text, attribute))
+			err_wrap(&err, 0, "%s", attribute);
+		if (r->reader->strict) {
+			backup_problem(backup, "%s", err.text);
+			return;
+		}
+		/* Without the name of the object, many nodes with this value have one note. */
+		backup_note(backup, RESTORE_UNCHECKED "%s", err.text);
+	}
+	backup_value(backup, attribute, form, text, strlen(text));
 }
 
 static void read_plain(const struct entry_reader *r, const char *attribute, const json *item)
@@ -267,7 +274,7 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 		backup_problem(backup, "%s: %s", attribute, err.text);
 		return;
 	}
-	if (r->reader->config && json_count(item) != (json_get(item, BACKUP_EDIT_MARK) ? 2u : 1u))
+	if (r->reader->strict && json_count(item) != (json_get(item, BACKUP_EDIT_MARK) ? 2u : 1u))
 		backup_problem(backup,
 			"%s: expected either \"value\" or \"expression\", and nothing else",
 			attribute);

@@ -17,6 +17,9 @@
 
 #include "wire/json.h"
 
+/* Begins the note about a failed check that is not strict. */
+#define RESTORE_UNCHECKED "Warning: accepted, although a command would refuse it: "
+
 struct backup;
 struct bundle;
 struct db;
@@ -34,6 +37,7 @@ struct restore_reader {
 	size_t left_out;      /* their number */
 	bool only_nodes;      /* users, user groups and the UUID are ignored */
 	bool config;	      /* edits are checked, and users keep what the backup lacks */
+	bool strict;	      /* an edit that fails its check is a problem, not a note */
 	bool exact;	      /* the backup has all accounts, even if it has none */
 	struct restore_summary *summary; /* gets the roles of new accounts; may be NULL */
 	size_t opened, unopened;	 /* secrets that confluent's keys have decrypted, and not */
