@@ -509,12 +509,17 @@ int dump_to(struct call *call, const char *folder, json *request)
 	return dump_print(call, &d, folder);
 }
 
-int dump_before_restore(struct call *call, const char *folder)
+int dump_before_restore(struct call *call, const char *folder, const json *nodes)
 {
 	CLEANUP(dump_state_done) struct dump_state d = {.files = dump_files_new(false)};
+	json *request = command_request("dump");
 
+	if (nodes) {
+		json_set(request, "nodes", json_clone(nodes));
+		dump_files_set_partial(d.files);
+	}
 	json_set_bool(dump_files_globals(d.files), DUMP_EXACT, true);
-	return dump_write(call, &d, folder, command_request("dump"));
+	return dump_write(call, &d, folder, request);
 }
 
 int run_dump(struct call *call)

@@ -76,6 +76,7 @@ struct entries {
 };
 
 struct dump_files {
+	bool partial;
 	struct entries nodes, groups;
 	json *users, *usergroups;
 	json *globals;	 /* NULL: none */
@@ -164,6 +165,11 @@ void dump_files_account(struct dump_files *f, bool user, const char *name, const
 {
 	if (json_is_object(entry))
 		json_set(user ? f->users : f->usergroups, name, json_clone(entry));
+}
+
+void dump_files_set_partial(struct dump_files *f)
+{
+	f->partial = true;
 }
 
 json *dump_files_globals(struct dump_files *f)
@@ -301,10 +307,10 @@ static int write_small(const char *folder, const char *name, const json *value, 
 }
 
 /* main.json is the largest file and the most likely to fail, so it is written first; it is renamed last. */
-static int dump_files_write_all(const struct buf *main_text, const char *folder,
-	const json *members, const json *keys, const json *globals, struct err *err)
+static int dump_files_write_all(const struct dump_files *f, const struct buf *main_text,
+	const char *folder, const json *members, const json *keys, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(folder, DUMP_MAIN);
+	CLEANUP(freep) char *path = file_join(folder, f->partial ? DUMP_PARTIAL : DUMP_MAIN);
 	CLEANUP(freep) char *aside = xasprintf("%s.part", path);
 	int rc = file_replace(aside, main_text->data, main_text->len, 0600, err);
 
@@ -312,7 +318,7 @@ static int dump_files_write_all(const struct buf *main_text, const char *folder,
 		return rc;
 	rc = write_small(folder, DUMP_KEYS, keys, err);
 	if (rc == 0)
-		rc = write_small(folder, DUMP_GLOBALS, globals, err);
+		rc = write_small(folder, DUMP_GLOBALS, f->globals, err);
 	if (rc == 0)
 		rc = write_small(folder, DUMP_COLLECTIVE, members, err);
 	if (rc == 0 && rename(aside, path) < 0)
@@ -343,5 +349,5 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 		return rc;
 	if (f->config)
 		return file_replace(path, main_text.data, main_text.len, 0600, err);
-	return dump_files_write_all(&main_text, folder, members, keys, f->globals, err);
+	return dump_files_write_all(f, &main_text, folder, members, keys, err);
 }

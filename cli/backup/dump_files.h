@@ -25,6 +25,7 @@
 
 #define DUMP_MAIN	"main.json"
 #define DUMP_CONFIG	"collective-config.json"
+#define DUMP_PARTIAL	"some-nodes.json"
 #define DUMP_KEYS	"keys.json"
 #define DUMP_COLLECTIVE "collective.json"
 #define DUMP_GLOBALS	"globals.json"
@@ -38,6 +39,8 @@ struct dump_files;
 /* config: DUMP_CONFIG is written in place of a backup; the caller reduces the entries. */
 struct dump_files *dump_files_new(bool config);
 void dump_files_free(struct dump_files *f);
+/* The dump lacks nodes. DUMP_PARTIAL takes the place of main.json, so that no release replaces the database with it. */
+void dump_files_set_partial(struct dump_files *f);
 
 /* Add a node or group; entry is copied. A later entry replaces an earlier one of the same name; NULL deletes it. */
 void dump_files_node(struct dump_files *f, const char *name, const json *entry);

@@ -156,13 +156,16 @@ static int restore_send_undoably(
 		if (!ask_continue(call, terminal))
 			return CLI_FAILED;
 	}
-	undo = restore_copy_make(upload, answer_text(*ret_answer, "needs_copy"));
-	if (!undo)
+	undo = restore_copy_make(
+		upload, answer_text(*ret_answer, "needs_copy"), json_at(*ret_answer, "copy_nodes"));
+	/* A full disk must not prevent a repair, but whoever overwrites the whole site at a terminal gets the choice. */
+	if (undo)
+		output_line(call->err, "To undo this restore: %s", undo);
+	else if (terminal && !upload->only && !ask_continue(call, terminal))
 		return CLI_FAILED;
-	output_line(upload->call->err, "To undo this restore: %s", undo);
 	json_free(TAKE(*ret_answer));
 	status = restore_send(upload, source, name, ret_answer);
-	if (status == CLI_OK)
+	if (status == CLI_OK && undo)
 		json_set_str(*ret_answer, "undo", undo);
 	return status;
 }
@@ -291,7 +294,10 @@ int run_restore(struct call *call)
 	if (files.config && call_option(call, "replace") &&
 		restore_config_check_complete(&files, &err) < 0)
 		return command_failed(call, err.text);
-	if (call_option(call, "replace"))
+	/* A copy of some nodes restores these and nothing else, even with --replace. */
+	if (files.partial && !upload.only)
+		upload.only = "everything";
+	if (call_option(call, "replace") && !files.partial)
 		upload.mode = "replace";
 	else if (call_option(call, "merge") || upload.only)
 		upload.mode = "merge";

@@ -52,6 +52,8 @@ static int copy_verify(struct call *call, const char *folder, bool *ret_lacks_se
 
 	if (restore_files_read(&files, folder, &err) < 0)
 		return command_failed(call, err.text);
+	if (files.partial)
+		upload.mode = "merge";
 	if (restore_upload(&upload, &answer) != CLI_OK)
 		return CLI_FAILED;
 	*ret_lacks_secrets = answer_count(answer, "left_out") > 0;
@@ -84,17 +86,19 @@ static void copy_prune(const char *parent, const char *made, const char *source)
 
 /* If the restore leaves managers and deployments alone, so must the way back. */
 static char *copy_command(
-	const struct restore_upload *restore, const char *folder, bool lacks_secrets)
+	const struct restore_upload *restore, const char *folder, bool partial, bool lacks_secrets)
 {
 	const char *quote = strchr(folder, ' ') ? "'" : "";
 	bool keeps = restore->keep_managers || restore->files->view ||
 		     (restore->files->config && !restore_config_has_state(restore->files));
 
-	return xasprintf("collective restore %s%s%s --replace%s%s", quote, folder, quote,
-		keeps ? " --keep-managers" : "", lacks_secrets ? " --without-secrets" : "");
+	return xasprintf("collective restore %s%s%s %s%s%s", quote, folder, quote,
+		partial ? "--merge" : "--replace", keeps ? " --keep-managers" : "",
+		lacks_secrets ? " --without-secrets" : "");
 }
 
-char *restore_copy_make(const struct restore_upload *restore, const char *state_dir)
+char *restore_copy_make(
+	const struct restore_upload *restore, const char *state_dir, const json *nodes)
 {
 	struct call *call = restore->call;
 	CLEANUP(freep) char *parent = file_join(state_dir, FOLDER);
@@ -104,16 +108,16 @@ char *restore_copy_make(const struct restore_upload *restore, const char *state_
 
 	if (copy_make_folder(parent, &folder, &err) < 0) {
 		command_failed(call, err.text);
-	} else if (dump_before_restore(call, folder) != CLI_OK ||
+	} else if (dump_before_restore(call, folder, nodes) != CLI_OK ||
 		   copy_verify(call, folder, &lacks_secrets) != CLI_OK) {
 		(void)!file_remove_folder(folder, NULL);
 	} else {
 		copy_prune(parent, folder, call->args[0]);
-		return copy_command(restore, folder, lacks_secrets);
+		return copy_command(restore, folder, nodes != NULL, lacks_secrets);
 	}
 	output_line(call->err,
-		"nothing was restored, because the current database could not be saved in %s: fix "
-		"the cause and run the command again",
+		"Warning: there is no copy to undo this restore, because it could not be saved in "
+		"%s",
 		parent);
 	return NULL;
 }

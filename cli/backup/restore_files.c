@@ -298,6 +298,10 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 	int rc;
 
 	*ret = (struct restore_files){.config = config};
+	if (!has_file(folder, name) && has_file(folder, DUMP_PARTIAL)) {
+		ret->partial = true;
+		name = DUMP_PARTIAL;
+	}
 	if (config && has_file(folder, DUMP_MAIN))
 		return err_set(err, -EINVAL,
 			"%s has both " DUMP_MAIN " and " DUMP_CONFIG ": move one of them away",

@@ -23,6 +23,7 @@ struct restore_files {
 	json *notes;	   /* about what was repaired or is ignored; may be NULL */
 	bool of_confluent; /* confluentdbutil has written the backup */
 	bool view;	   /* of a following confluent (cli/backup/restore_view.h) */
+	bool partial;	   /* it is the copy of some nodes that undoes a restore with --only */
 	bool config;	   /* it is from dump --config */
 	bool strict;	   /* and its release marks unedited values (plan/backup_edit.h) */
 	/* Sorted by name (strcmp()). */

@@ -3,7 +3,7 @@
  * files of a backup from that.
  *
  *     {"operation":"dump","redact":false,"keys":"password"|"unencrypted"|"confluent"|"none","password":TEXT,
- *      "without_quorum":false,"parts":false}
+ *      "without_quorum":false,"parts":false,"nodes":[NAME,…]|null}
  *     {"begin":{"revision":R,"members":{…},"keys":{…}|null}}
  *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
  *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
@@ -88,6 +88,7 @@ struct locking {
 struct dump_options {
 	bool redact, without_quorum, parts;
 	const char *keys, *password;
+	const json *nodes; /* the only ones that are sent; NULL: all */
 };
 
 struct dump {
@@ -101,6 +102,7 @@ struct dump {
 	char key_id[SEAL_KEY_ID_LEN + 1];
 	struct sent_list groups, nodes;
 	struct bitset group_set;   /* the numbers of all groups in group_db at group_revision */
+	struct bitset node_set;	   /* the same for options.nodes */
 	const struct db *group_db; /* to compare only: it may have been freed */
 	int64_t group_revision;
 	bool in_nodes;	       /* this pass has reached the nodes; false: it is at the groups */
@@ -137,6 +139,9 @@ static int MUST_CHECK dump_options_parse(
 	if (text_eq(ret->keys, "password") != (ret->password != NULL))
 		return err_set(
 			err, -EINVAL, "'password' and \"keys\":\"password\" must be used together");
+	ret->nodes = json_at(message, "nodes");
+	if (ret->nodes && !json_is_array(ret->nodes))
+		return err_set(err, -EINVAL, "'nodes' must be a list of names");
 	if (ret->redact && !text_eq(ret->keys, "none"))
 		return err_set(err, -EINVAL, "a redacted dump has no keys");
 	return 0;
@@ -258,6 +263,7 @@ static void dump_done(void *work)
 	dump_list_done(&dump->groups);
 	dump_list_done(&dump->nodes);
 	bitset_done(&dump->group_set);
+	bitset_done(&dump->node_set);
 }
 
 /* ---- checks ---- */
@@ -370,7 +376,8 @@ static bool dump_next_number(
 	const struct dump *dump, const struct db *db, uint32_t *ret, bool *ret_exists)
 {
 	const struct sent_list *list = dump->in_nodes ? &dump->nodes : &dump->groups;
-	const struct bitset *existing = dump->in_nodes ? db_nodes(db) : &dump->group_set;
+	const struct bitset *nodes = dump->options.nodes ? &dump->node_set : db_nodes(db);
+	const struct bitset *existing = dump->in_nodes ? nodes : &dump->group_set;
 	uint32_t next = 0;
 
 	*ret_exists = bitset_next(existing, dump->at, &next);
@@ -434,9 +441,10 @@ static bool dump_check_key(const struct dump *dump, struct err *err)
 	return false;
 }
 
-static void dump_find_groups(struct dump *dump, const struct db *db)
+static void dump_find_objects(struct dump *dump, const struct db *db)
 {
 	CLEANUP(freep) uint32_t *groups = NULL;
+	const json *it;
 	size_t n;
 
 	if (dump->group_db == db && dump->group_revision == db_revision(db))
@@ -447,6 +455,13 @@ static void dump_find_groups(struct dump *dump, const struct db *db)
 	n = db_groups_sorted(db, &groups);
 	for (size_t i = 0; i < n; i++)
 		bitset_add(&dump->group_set, groups[i]);
+	bitset_reset(&dump->node_set);
+	json_foreach (it, dump->options.nodes) {
+		uint32_t node;
+
+		if (json_text(it) && db_node_find(db, json_text(it), &node))
+			bitset_add(&dump->node_set, node);
+	}
 }
 
 /* Call it after the last group and after the last node. True: the database has not changed during this pass. */
@@ -475,7 +490,7 @@ static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 	struct loop *loop = dump->cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
 
-	dump_find_groups(dump, db);
+	dump_find_objects(dump, db);
 	while (loop_now(loop) < until) {
 		uint32_t number;
 		bool exists;

@@ -28,7 +28,8 @@
  * the counts are what would be.
  *
  * With "offers_copy":true, a restore that would overwrite or delete writes nothing, and answers {"needs_copy":FOLDER}. The
- * client saves the database below that folder, and begins again. "exact":true restores such a copy.
+ * client saves the database below that folder, and begins again. "exact":true restores such a copy. If "only" just
+ * changes existing nodes, "copy_nodes" names them, and the copy needs no others.
  *
  * The answer has lines for people in "effects", "armed", "created_armed", "locked" and "lost_secrets". That with
  * "needs_copy" has them, too, so that the client can ask before it begins again.
@@ -70,10 +71,11 @@
 #include "plan/plan.h"
 #include "trust/seal.h"
 
-#define IDLE_LIMIT    (120 * USEC_PER_SEC)
-#define AWAIT_LIMIT   (60 * USEC_PER_SEC)
-#define AWAIT_POLL    (10 * USEC_PER_MSEC)
-#define CHANGES_BYTES ((size_t)256 << 10) /* a frame is sent when it has that many */
+#define IDLE_LIMIT     (120 * USEC_PER_SEC)
+#define AWAIT_LIMIT    (60 * USEC_PER_SEC)
+#define AWAIT_POLL     (10 * USEC_PER_MSEC)
+#define COPY_NODES_MAX 1000		   /* their names have to fit into a request */
+#define CHANGES_BYTES  ((size_t)256 << 10) /* a frame is sent when it has that many */
 
 /* The work of the worker thread: unlocking the keys. */
 struct unlocking {
@@ -90,6 +92,7 @@ struct restore {
 	bool overwrites; /* something that exists is changed or deleted */
 	struct restore_summary *summary, *losses;
 	struct restore_summary *armed, *created_armed, *locked;
+	json *copy_nodes;   /* NULL: the copy needs the whole database */
 	char *last_changed; /* the kind and name of the object that was counted last */
 	uint32_t next_node; /* in the search for losses and armed nodes */
 	bool summarized;    /* the summaries have all changes */
@@ -132,6 +135,7 @@ static void restore_done(void *work)
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
 	json_free(r->changes);
+	json_free(r->copy_nodes);
 	restore_summary_free(r->summary);
 	restore_summary_free(r->losses);
 	restore_summary_free(r->armed);
@@ -210,6 +214,11 @@ static void restore_count(struct restore *r, const char *kind, const char *name,
 		r->counts.nodes++;
 	else if (text_eq(kind, "group"))
 		r->counts.groups++;
+	/* Only a copy of everything can delete what the restore creates. */
+	if (text_eq(change, BACKUP_CREATED) || r->counts.nodes > COPY_NODES_MAX)
+		json_free(TAKE(r->copy_nodes));
+	if (r->copy_nodes)
+		json_add_str(r->copy_nodes, name);
 }
 
 static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
@@ -372,6 +381,8 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 	options.same_secret = restore_same_secret;
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
+	if (only)
+		r->copy_nodes = json_new_array();
 	r->reader.config = options.config;
 	backup_set_options(r->backup, &options, only);
 	return 0;
@@ -691,6 +702,8 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	}
 	if (r->offers_copy && r->overwrites) {
 		json_set_str(r->answer, "needs_copy", r->env->rt->conf->paths.state_dir);
+		if (r->copy_nodes)
+			json_set(r->answer, "copy_nodes", TAKE(r->copy_nodes));
 		command_reply(r->cmd, TAKE(r->answer));
 		return;
 	}
