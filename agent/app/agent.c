@@ -33,6 +33,7 @@
 #include "channel/subject.h"
 #include "check/check.h"
 #include "cluster/cluster.h"
+#include "cluster/snapshot_keys.h"
 #include "command/commands.h"
 #include "command/env.h"
 #include "command/roll_call.h"
@@ -111,6 +112,7 @@ struct agent {
 	struct check *check;
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
+	struct snapshot_keys *snapshot_keys;
 	struct proxies *proxies;
 	struct wing *wing; /* owns the hardware, the barrier and the guard of `parts` */
 	pid_t bridge_pid;  /* 0: no bridge is connected */
@@ -334,6 +336,10 @@ static void agent_on_member_changed(void *arg)
 		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->parts.member),
 			member_quorum(agent->parts.member) ? "yes" : "no",
 			member_leads(agent->parts.member) ? ", leader" : "");
+	/* This comes first, because the rekeyer drops former keys. */
+	if (agent->snapshot_keys)
+		snapshot_keys_update(agent->snapshot_keys, agent->rt.conf->paths.config_dir,
+			agent->rt.identity->bundle);
 	if (agent->parts.rekeyer)
 		rekeyer_changed(agent->parts.rekeyer);
 	if (agent->parts.executor)
@@ -463,6 +469,7 @@ static void agent_stop_member(struct agent *agent)
 	agent->local_env.health = NULL;
 	health_free(TAKE(agent->parts.health));
 	failover_executor_free(TAKE(agent->parts.executor));
+	snapshot_keys_free(TAKE(agent->snapshot_keys));
 	rekeyer_free(TAKE(agent->parts.rekeyer));
 	agent->local_env.member = NULL;
 	member_free(TAKE(agent->parts.member));
@@ -492,6 +499,7 @@ static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 	rc = member_new(&agent->parts.member, &config, err);
 	if (rc == 0) {
 		fill_member_envs(agent);
+		agent->snapshot_keys = snapshot_keys_new(agent->rt.loop, agent->rt.disk);
 		agent->parts.rekeyer = rekeyer_new(&agent->rekey_env);
 		agent->parts.executor = failover_executor_new(&agent->failover_env);
 		agent->parts.health = agent->local_env.health =

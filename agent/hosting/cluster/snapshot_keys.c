@@ -82,7 +82,7 @@ static void snapshot_keys_on_saved(int rc, const char *why, void *arg)
 
 	keys->job = NULL;
 	if (rc < 0 && !keys->retry_at)
-		log_warning("etcd", "cannot save the key for the secrets in snapshots: %s", why);
+		log_warning("rekey", "cannot save the key for the secrets in backups: %s", why);
 	keys->retry_at = rc < 0 ? loop_now(keys->loop) + RETRY : 0;
 	if (rc < 0)
 		keys->id[0] = '\0';

@@ -1,6 +1,6 @@
 /*
- * struct snapshot_keys: keeps the keys for the secrets in snapshots of the built-in etcd. Members forget the former
- * collective key when it is changed, but the snapshots from before are still encrypted with it.
+ * struct snapshot_keys: keeps the keys for the secrets in snapshots and in dumps without keys, with either kind of etcd.
+ * Members forget the former collective key when it is changed, but the backups from before are still encrypted with it.
  *
  * The file lies beside the bundle, because the user of etcd can read the snapshots. It is a keys.json as `collective dump
  * --unprotected` writes it, for the last KEYSET_KEYS_MAX collective keys. These open secrets and nothing else

@@ -16,7 +16,6 @@
 #include "peers/peers.h"
 #include "peers/snapshot_list.h"
 #include "cluster/publish.h"
-#include "cluster/snapshot_keys.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"
@@ -43,7 +42,6 @@ struct snapshots {
 	struct member *member;
 	struct peers *peers;
 	char *folder;
-	struct snapshot_keys *keys;
 	struct publish *record;
 	struct etcd_snapshot_record last; /* as the key says */
 	int64_t last_rev;		  /* its mod_revision */
@@ -375,7 +373,6 @@ void snapshots_update(struct snapshots *s, const struct etcd_members_record *mem
 	usec_t now = loop_now(s->rt->loop);
 	bool due;
 
-	snapshot_keys_update(s->keys, s->rt->conf->paths.config_dir, s->rt->identity->bundle);
 	snapshots_read_key(s);
 	if (!member_quorum(member) || replica_age(member_replica(member)) || !members->n ||
 		!snapshots_publish(s) || s->download || s->sending)
@@ -432,7 +429,6 @@ struct snapshots *snapshots_new(
 	s->member = member;
 	s->peers = peers;
 	s->folder = file_join(rt->conf->paths.etcd_dir, SNAPSHOTS_FOLDER);
-	s->keys = snapshot_keys_new(rt->loop, rt->disk);
 	s->record = publish_new(&record);
 	s->next = loop_now(rt->loop) + START_DELAY;
 	s->pause = PAUSE_FIRST;
@@ -446,7 +442,6 @@ void snapshots_free(struct snapshots *s)
 	download_free(s->download);
 	worker_forget(s->checking);
 	peers_cancel(s->sending);
-	snapshot_keys_free(s->keys);
 	publish_free(s->record);
 	free(s->folder);
 	free(s);

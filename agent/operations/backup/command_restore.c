@@ -57,6 +57,7 @@
 #include "backup/restore_report.h"
 #include "backup/restore_snapshot.h"
 #include "backup/restore_summary.h"
+#include "cluster/snapshot_keys.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
 #include "database/database.h"
@@ -69,6 +70,7 @@
 #include "plan/backup_deployment.h"
 #include "plan/backup_loss.h"
 #include "plan/plan.h"
+#include "trust/keyset.h"
 #include "trust/seal.h"
 
 #define IDLE_LIMIT     (120 * USEC_PER_SEC)
@@ -77,9 +79,11 @@
 #define COPY_NODES_MAX 1000		   /* their names have to fit into a request */
 #define CHANGES_BYTES  ((size_t)256 << 10) /* a frame is sent when it has that many */
 
-/* The work of the worker thread: unlocking the keys. */
+/* The work of the worker thread: unlocking the keys of the backup, or else reading those that this member has kept. */
 struct unlocking {
 	struct restore_keys *keys;
+	struct keyset *former;
+	char *config_dir;
 };
 
 struct restore {
@@ -106,6 +110,7 @@ struct restore {
 	struct restore_reader reader;
 	struct restore_keys *keys; /* NULL: the backup has none */
 	struct backup *backup;	   /* NULL: the plan has taken it */
+	struct keyset *former;	   /* NULL: the backup has keys, or is a snapshot */
 	struct worker_job *job;
 	struct unlocking *unlocking;
 	struct loop_timer *idle;
@@ -131,6 +136,7 @@ static void restore_done(void *work)
 	plan_free(r->delete_nodes);
 	backup_free(r->backup);
 	restore_keys_free(r->keys);
+	keyset_free(r->former);
 	plan_free(r->write_accounts);
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
@@ -275,6 +281,7 @@ static void restore_begun(struct restore *r)
 		return;
 	}
 	r->reader.keys = r->keys;
+	r->reader.former = r->former;
 	if (r->snapshot_request) {
 		cmd->ends_with_client = cmd->endless = true;
 		if (restore_snapshot_new(&r->snapshot, cmd, r->snapshot_request, &r->reader,
@@ -302,7 +309,10 @@ static int restore_unlock_run(void *data, struct err *err)
 {
 	struct unlocking *u = data;
 
-	return restore_keys_unlock(u->keys, err);
+	if (u->keys)
+		return restore_keys_unlock(u->keys, err);
+	snapshot_keys_load(u->config_dir, u->former);
+	return 0;
 }
 
 static void restore_unlock_drop(void *data)
@@ -310,6 +320,8 @@ static void restore_unlock_drop(void *data)
 	struct unlocking *u = data;
 
 	restore_keys_free(u->keys);
+	keyset_free(u->former);
+	free(u->config_dir);
 	free(u);
 }
 
@@ -320,6 +332,7 @@ static void restore_on_unlocked(int rc, const char *why, void *arg)
 	r->job = NULL;
 	if (rc == 0) {
 		r->keys = TAKE(r->unlocking->keys);
+		r->former = TAKE(r->unlocking->former);
 		restore_begun(r);
 	} else if (rc == -EINVAL && r->reader.without_secrets) {
 		/* keys in an unknown form are not needed, because all secrets are left out */
@@ -329,21 +342,24 @@ static void restore_on_unlocked(int rc, const char *why, void *arg)
 	}
 }
 
-/* r->job stays NULL if the backup has no keys. */
+/* r->job stays NULL for a snapshot without keys, whose reader finds them itself. */
 static int restore_unlock(struct restore *r, const json *message, struct err *err)
 {
 	const json *object = json_at(message, "keys");
 	const char *password = NULL;
-	struct restore_keys *keys;
+	struct unlocking u = {NULL};
 	int rc = json_str_or(message, "password", NULL, &password, err);
 
-	if (rc < 0 || !object)
+	if (rc < 0 || (!object && r->snapshot_request))
 		return rc;
-	rc = restore_keys_new(&keys, object, password, err);
+	if (object)
+		rc = restore_keys_new(&u.keys, object, password, err);
+	else
+		rc = keyset_of_bundle(r->env->rt->identity->bundle, &u.former, err);
 	if (rc < 0)
 		return rc;
-	r->unlocking = xcalloc(1, sizeof(*r->unlocking));
-	r->unlocking->keys = keys;
+	u.config_dir = xstrdup(r->env->rt->conf->paths.config_dir);
+	r->unlocking = xmemdup(&u, sizeof(u));
 	r->job = worker_submit(r->env->rt->worker, restore_unlock_run, r->unlocking,
 		restore_unlock_drop, restore_on_unlocked, r);
 	return 0;

@@ -16,6 +16,7 @@
 #include "plan/backup.h"
 #include "plan/backup_edit.h"
 #include "trust/hashed.h"
+#include "trust/keyset.h"
 #include "trust/seal.h"
 
 /* In backups of confluentdbutil: the attributes that the node's expressions use. */
@@ -63,6 +64,8 @@ static int open_value(const struct entry_reader *r, const char *key, const char 
 		return err_set(err, -EINVAL,
 			"the secret is not in the format that this program writes: to decrypt a "
 			"secret from confluentdbutil, put its keys.json beside main.json");
+	if (reader->former && keyset_open(reader->former, key, text, len, ret, ret_len, NULL) == 0)
+		return 0;
 	return seal_open(reader->bundle, key, text, len, ret, ret_len, err);
 }
 

@@ -23,6 +23,7 @@
 struct backup;
 struct bundle;
 struct db;
+struct keyset;
 struct restore_keys;
 struct restore_summary;
 
@@ -30,6 +31,7 @@ struct restore_reader {
 	struct backup *backup;
 	const struct restore_keys *keys; /* NULL: the backup has none */
 	const struct bundle *bundle;	 /* of this collective */
+	const struct keyset *former;	 /* its kept keys, for a dump that has none; may be NULL */
 	/* A secret that the object has here already is taken as it is here, so that it counts as the same.
 	 * NULL: all secrets are sealed anew. */
 	const struct db *db;
