@@ -24,6 +24,7 @@ include tests/unit/lib/base/fragment.mk
 include tests/unit/membership/channel/fragment.mk
 include tests/unit/cli/fragment.mk
 include tests/unit/hosting/cluster/fragment.mk
+include tests/unit/operations/backup/fragment.mk
 include tests/unit/operations/command/fragment.mk
 include tests/unit/lib/conf/fragment.mk
 include tests/unit/membership/enroll/fragment.mk

@@ -3,6 +3,8 @@
 import json
 import os
 
+from .wait import wait_until
+
 
 def collective(member, *args, rc=0, **kwargs):
     """A command of `collective` that may take long, and its exit status."""
@@ -20,3 +22,10 @@ def save(folder, content, name="main.json"):
     os.makedirs(folder, exist_ok=True)
     with open(os.path.join(folder, name), "w", encoding="utf-8") as f:
         json.dump(content, f)
+
+
+def change_key(member):
+    """Returns when the member's bundle has only the new collective key."""
+    key = member.ask("rekey")["key"]
+    wait_until(lambda: [member.ask("rekey", query=True)[fact] for fact in ("key", "stage")] == [key, "idle"],
+               120, "the former key to be dropped")

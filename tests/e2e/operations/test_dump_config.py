@@ -15,7 +15,9 @@ from harness.users import make_members  # noqa: F401 (a fixture)
 
 EXPECTED = """{
     "nodegroups": {
-        "everything": {},
+        "everything": {
+            "_strict": {"value":null}
+        },
         "odd": {
             "noderange": {"value":"n1"}
         },

@@ -71,7 +71,7 @@ def test_members_nodes_and_restores(world, tmp_path):
     assert mgt2.collective("restore", backup, "--merge").rc == 0
     restored = "a restore was run by root on mgt2"
     assert mgt2.history("restored") == [
-        f"restored: {restored}: from a backup, mode merge; restored 99 nodes and 1 group: n[1:3]: collective.manager"]
+        f"restored: {restored}: from a backup, mode merge; restored 3 nodes and 0 groups: n[1:3]: collective.manager"]
     wait_until(lambda: mgt1.history("failover") == [moved, f"{moved}; the nodes were assigned when {restored}"],
                30, "the restored nodes to be moved")
     stored = "".join(key.value for folder in ("changes/", "removals/") for key in world.etcd.list(world.key(folder)))

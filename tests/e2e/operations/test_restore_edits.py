@@ -25,7 +25,7 @@ TYPOS = [
     ('"nodes"', '"Nodes"', '"Nodes" is not a section'),
     ('"users": {', '"users": {}, "users": {', '"users" appears twice'),
     ('"role": "Monitor"', '"role": "Monitor", "role": "Stub"', '"role" appears twice'),
-    ('"everything": {}', '"everything": {}, "new": {"nodes": "n1"}', '"nodes" has no effect'),
+    ('"everything": {', '"new": {"nodes": "n1"}, "everything": {', '"nodes" has no effect'),
     (BMC, '{"expression":"{node-bmc"}', "group rack1: hardwaremanagement.manager: "),
     (BMC, '{"value":"{node}-bmc"}', 'write "expression"'),
     (BMC, '{"value":"a","expression":"{node}"}', "expected either"),
@@ -62,8 +62,27 @@ def test_a_typo_is_refused_with_its_line(mgt1, tmp_path):
         assert f" line {line}: " in error and why in error, (new, error)
     for section in json.loads(text):
         save(tmp_path, {name: part for name, part in json.loads(text).items() if name != section}, FILE)
-        assert f'lacks "{section}"' in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
+        why = "there is no group" if section == "nodegroups" else f'lacks "{section}"'
+        assert why in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
     assert stored(mgt1) == before
+
+
+def test_comments_are_ignored_at_any_depth(mgt1, tmp_path):
+    text = dump(mgt1, tmp_path).replace("{\n", '{"_comment": "a", "_comment": ["b"],\n')
+    (tmp_path / FILE).write_text(text.replace('{"value"', '{"_comment2": "c", "value"'))
+    assert collective(mgt1, "restore", str(tmp_path), "--replace", "--dry-run").err == ""
+
+
+def test_a_file_without_marks_gets_notes(mgt1, tmp_path):
+    """Release 0.4.0 has accepted all this."""
+    content = {"$schema": "x", "nodegroups": {"new": {"nodes": ["n3"]}}, "users": None,
+               "nodes": {"n3": {"groups": ["new"], "type": {"value": "compute", "why": "history"}}}}
+    save(tmp_path, {**content, "Usergroups": {}}, FILE)
+    assert 'lacks "usergroups"' in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
+    save(tmp_path, content, FILE)
+    notes = collective(mgt1, "restore", str(tmp_path), "--replace").err
+    assert all(note in notes for note in ("is not a section", "has no effect", "a command would refuse"))
+    assert mgt1.run("nodelist new@type=compute") == "n3\n"
 
 
 def test_a_role_is_completed(mgt1, tmp_path):
@@ -178,10 +197,10 @@ def test_the_first_administrator_leaves_a_trace_and_is_undone(mgt1, tmp_path):
 
 
 @pytest.mark.takes(5)
-def test_the_copies_are_protected_bounded_and_required(mgt1, tmp_path):
-    def restore(value, rc=0):
+def test_the_copies_are_protected_bounded_and_no_obstacle(mgt1, tmp_path):
+    def restore(value):
         save(tmp_path, {"nodes": {"n2": {"location.u": {"value": str(value)}}}}, FILE)
-        return collective(mgt1, "restore", str(tmp_path), "--merge", rc=rc)
+        return collective(mgt1, "restore", str(tmp_path), "--merge")
     copies = [pathlib.Path(way_back(restore(value))[1]) for value in range(11)]
     parent = copies[0].parent
     assert restore(10).err == "" and sorted(parent.iterdir()) == copies[1:]
@@ -190,6 +209,11 @@ def test_the_copies_are_protected_bounded_and_required(mgt1, tmp_path):
     assert copies[1].exists() and len(os.listdir(parent)) == 10
     shutil.rmtree(parent)
     parent.touch()
-    error = restore(12, rc=1).err
+    error = restore(12).err
+    pid, terminal = at_terminal(mgt1, edit(mgt1, tmp_path, '"12"', '"13"'), "--merge")
+    read_until(terminal, b"Continue (y/n)? ")
+    os.write(terminal, b"n\n")
+    assert finish(pid, terminal, b"Aborting")[0] == 1
+    assert finish(*at_terminal(mgt1, str(tmp_path), "--only", "n2"), b"restored 1 node") == (0, False)
     parent.unlink()
-    assert "nothing was restored" in error and mgt1.run("nodelist location.u=0") == "n2\n"
+    assert "no copy to undo" in error and mgt1.run("nodelist location.u=13") == "n2\n"
