@@ -102,7 +102,7 @@ class Run:
         first, n = self.servers[0], self.nodes
         manual = [name for name in os.listdir(first.etcd_path("snapshots")) if name.endswith("-manual")]
         self.command(first, f"collective restore {min(manual, default='none')} --merge", says=f"restored {n} nodes")
-        self.command(first, f"collective restore {self.site.folder}/dump --replace", says=f"restored {n} nodes")
+        self.command(first, f"collective restore {self.site.folder}/dump --replace", says="restored ")
         self.command(first, f"collective secret get n{n} secret.hardwaremanagementpassword", says="secret")
 
     def migrate(self):

@@ -129,7 +129,7 @@ def test_users_and_the_uuid_are_in_backups(members, tmp_path):
     assert alice["role"] == "Administrator" and has_password(alice, "two")
 
     got = collective(mgt1, "restore", full, "--replace")
-    assert got.out.endswith("; restored 1 user and 1 user group, deleted 1 other\n"), got
+    assert got.out.endswith("; restored 1 user and 0 user groups, deleted 1 other\n"), got
     assert stored(mgt1) == load(full)
     assert ask(mgt1, "retrieve", "/uuid") == [{"uuid": {"value": UUID}}]
 

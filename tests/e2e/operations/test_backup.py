@@ -393,13 +393,15 @@ def test_a_client_that_goes_away(source, target):
 
 
 def test_after_the_collective_key_has_changed(source, folder, tmp_path):
-    """A backup opens with the keys of its day; one without any does not open any more."""
+    """A backup opens with the keys of its day; one without any needs those that the member has kept."""
     bare = str(tmp_path / "bare")
     collective(source, "dump", folder, "--unprotected")
     collective(source, "dump", bare, "--skipkeys")
     collective(source, "rekey")
     wait_until(lambda: source.ask("rekey", query=True)["stage"] == "idle", 20,
                "the change of the key to be over")
+    collective(source, "restore", bare, "--replace")
+    os.remove(source.path("cfg/snapshot-keys.json"))
     got = collective(source, "restore", bare, "--replace", rc=1)
     assert "which this member does not have" in got.err
     source.run("nodeattrib n1 secret.hardwaremanagementpassword=other")

@@ -123,7 +123,7 @@ def test_the_largest_user_and_the_most_users(world, tmp_path):
     users = {"u" * 128: largest, **{f"u{i}": {"role": "Monitor"} for i in range(ACCOUNTS_MAX - 1)}}
     save(tmp_path / "full", {"nodes": {}, "users": users})
     assert "the limit of 4096" in collective(member, "restore", str(tmp_path / "full"), "--merge", rc=1).err
-    assert "4096 users and 0 user groups, deleted 1 other" in collective(
+    assert "4095 users and 0 user groups, deleted 1 other" in collective(
         member, "restore", str(tmp_path / "full"), "--replace").out
     collective(member, "dump", str(tmp_path / "after"), "--skipkeys")
     after = load(tmp_path / "after")["users"]

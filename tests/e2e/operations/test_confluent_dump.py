@@ -124,7 +124,7 @@ def recorded(*names):
 
 
 def notes_of(answer):
-    return [line for line in answer.err.splitlines() if not line.startswith("To undo ")]
+    return [line for line in answer.err.splitlines() if not line.startswith(("To undo ", "Changed: "))]
 
 
 def blame(member):

@@ -102,7 +102,8 @@ def test_a_backup_is_restored(world, recorded, tmp_path):
     assert "custom.NodeSecret.Each: a secret cannot be an expression: set it again" in got.err, got
     got = agent.collective(*restore, "--without-secrets", stdin=recorded["password"] + "\n")
     assert got.err.startswith("To undo this restore: "), got
-    assert (got.rc, got.err.splitlines()[1:]) == (0, ["1 secret or hash was left out"]), got
+    assert (got.rc, got.err.splitlines()[1:]) == (0, [
+        "1 secret or hash was left out", "Changed: r1u02: custom.nodesecret.Door"]), got
     check_secrets(agent, recorded)
 
 

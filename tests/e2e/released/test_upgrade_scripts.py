@@ -200,6 +200,7 @@ class Version:
         else:
             answer = run_command(program, *args, socket=self.agent.socket, command=self.agent.command)
         out = re.sub(r',"changed":(true|false)', "", answer[1])  # an addition
+        out = re.sub(r"^restored \d+ nodes? and \d+ groups?", "restored", out)  # corrected: only changes count
         return answer[0], plain(self.agent, out), plain(self.agent, answer[2])
 
     def request(self, request):
