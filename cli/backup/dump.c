@@ -23,6 +23,7 @@
 #include "expression/attribute.h"
 #include "expression/expression.h"
 #include "model/account_rules.h"
+#include "model/db.h"
 #include "noderange/noderange.h"
 #include "plan/backup_edit.h"
 #include "wire/json.h"
@@ -317,6 +318,8 @@ static json *dump_config_entry(
 		dump_config_mark_account(config, name);
 	if (text_eq(kind, "group"))
 		d->groups_use_index = uses_index;
+	if (text_eq(kind, "group") && text_eq(name, DB_EVERYTHING))
+		json_set_null(json_set(config, BACKUP_EDIT_STRICT, json_new_object()), "value");
 	if (!uses_index)
 		json_remove(config, INDEX);
 	return config;
@@ -506,12 +509,17 @@ int dump_to(struct call *call, const char *folder, json *request)
 	return dump_print(call, &d, folder);
 }
 
-int dump_before_restore(struct call *call, const char *folder)
+int dump_before_restore(struct call *call, const char *folder, const json *nodes)
 {
 	CLEANUP(dump_state_done) struct dump_state d = {.files = dump_files_new(false)};
+	json *request = command_request("dump");
 
+	if (nodes) {
+		json_set(request, "nodes", json_clone(nodes));
+		dump_files_set_partial(d.files);
+	}
 	json_set_bool(dump_files_globals(d.files), DUMP_EXACT, true);
-	return dump_write(call, &d, folder, command_request("dump"));
+	return dump_write(call, &d, folder, request);
 }
 
 int run_dump(struct call *call)

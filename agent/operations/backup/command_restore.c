@@ -14,9 +14,9 @@
  *     {…,"step":"snapshot",…as begin…,"name":NAME | "file":PASSED,"prefix":TEXT|null}   as commit
  *     {…,"step":"await","revision":TEXT}                        {"status":"current"}
  *
- * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"deletes":N}. An agent
- * before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore everything. A preview is a
- * dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
+ * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"strict":false,
+ * "deletes":N}. An agent before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore
+ * everything. A preview is a dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
  * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,
@@ -28,7 +28,11 @@
  * the counts are what would be.
  *
  * With "offers_copy":true, a restore that would overwrite or delete writes nothing, and answers {"needs_copy":FOLDER}. The
- * client saves the database below that folder, and begins again. "exact":true restores such a copy.
+ * client saves the database below that folder, and begins again. "exact":true restores such a copy. If "only" just
+ * changes existing nodes, "copy_nodes" names them, and the copy needs no others.
+ *
+ * The answer has lines for people in "effects", "armed", "created_armed", "locked" and "lost_secrets". That with
+ * "needs_copy" has them, too, so that the client can ask before it begins again.
  *
  * Failures: a new `begin` replaces an upload that another client has not committed yet. An upload that gets no
  * request for 2 minutes is dropped. A commit continues when its client goes away; the log shows the result.
@@ -53,6 +57,7 @@
 #include "backup/restore_report.h"
 #include "backup/restore_snapshot.h"
 #include "backup/restore_summary.h"
+#include "cluster/snapshot_keys.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
 #include "database/database.h"
@@ -62,18 +67,23 @@
 #include "io/worker.h"
 #include "model/db.h"
 #include "plan/backup.h"
+#include "plan/backup_deployment.h"
 #include "plan/backup_loss.h"
 #include "plan/plan.h"
+#include "trust/keyset.h"
 #include "trust/seal.h"
 
-#define IDLE_LIMIT    (120 * USEC_PER_SEC)
-#define AWAIT_LIMIT   (60 * USEC_PER_SEC)
-#define AWAIT_POLL    (10 * USEC_PER_MSEC)
-#define CHANGES_BYTES ((size_t)256 << 10) /* a frame is sent when it has that many */
+#define IDLE_LIMIT     (120 * USEC_PER_SEC)
+#define AWAIT_LIMIT    (60 * USEC_PER_SEC)
+#define AWAIT_POLL     (10 * USEC_PER_MSEC)
+#define COPY_NODES_MAX 1000		   /* their names have to fit into a request */
+#define CHANGES_BYTES  ((size_t)256 << 10) /* a frame is sent when it has that many */
 
-/* The work of the worker thread: unlocking the keys. */
+/* The work of the worker thread: unlocking the keys of the backup, or else reading those that this member has kept. */
 struct unlocking {
 	struct restore_keys *keys;
+	struct keyset *former;
+	char *config_dir;
 };
 
 struct restore {
@@ -85,8 +95,11 @@ struct restore {
 	bool dry_run, preview, offers_copy;
 	bool overwrites; /* something that exists is changed or deleted */
 	struct restore_summary *summary, *losses;
-	uint32_t next_node; /* in the search for losses */
-	bool summarized;    /* both summaries have all changes */
+	struct restore_summary *armed, *created_armed, *locked;
+	json *copy_nodes;   /* NULL: the copy needs the whole database */
+	char *last_changed; /* the kind and name of the object that was counted last */
+	uint32_t next_node; /* in the search for losses and armed nodes */
+	bool summarized;    /* the summaries have all changes */
 	bool changed;	    /* a node, group or account was written */
 	uint64_t deletes;   /* the most objects that may be deleted */
 	json *changes;	    /* of a preview, not sent yet; NULL: none */
@@ -97,6 +110,7 @@ struct restore {
 	struct restore_reader reader;
 	struct restore_keys *keys; /* NULL: the backup has none */
 	struct backup *backup;	   /* NULL: the plan has taken it */
+	struct keyset *former;	   /* NULL: the backup has keys, or is a snapshot */
 	struct worker_job *job;
 	struct unlocking *unlocking;
 	struct loop_timer *idle;
@@ -122,12 +136,18 @@ static void restore_done(void *work)
 	plan_free(r->delete_nodes);
 	backup_free(r->backup);
 	restore_keys_free(r->keys);
+	keyset_free(r->former);
 	plan_free(r->write_accounts);
 	restore_accounts_free(r->accounts);
 	json_free(r->answer);
 	json_free(r->changes);
+	json_free(r->copy_nodes);
 	restore_summary_free(r->summary);
 	restore_summary_free(r->losses);
+	restore_summary_free(r->armed);
+	restore_summary_free(r->created_armed);
+	restore_summary_free(r->locked);
+	free(r->last_changed);
 	if (r->entry)
 		history_release(r->entry);
 	for (size_t i = 0; i < r->counts.deleted_groups; i++)
@@ -179,6 +199,34 @@ static void restore_on_loss(const char *node, const char *attribute, const char 
 	restore_summary_add(r->losses, "node", node, what);
 }
 
+static void restore_on_locked(const char *kind, const char *name, void *arg)
+{
+	struct restore *r = arg;
+
+	restore_summary_add(
+		r->locked, kind, name, "locked, so the lock and the deployment state are kept");
+}
+
+/* Counts each node and group that is created or changed once. The changes of an object are adjacent. */
+static void restore_count(struct restore *r, const char *kind, const char *name, const char *change)
+{
+	CLEANUP(freep) char *object = xasprintf("%s %s", kind, name);
+
+	if (text_eq(change, BACKUP_DELETED) || text_eq(object, r->last_changed))
+		return;
+	free(r->last_changed);
+	r->last_changed = TAKE(object);
+	if (text_eq(kind, "node"))
+		r->counts.nodes++;
+	else if (text_eq(kind, "group"))
+		r->counts.groups++;
+	/* Only a copy of everything can delete what the restore creates. */
+	if (text_eq(change, BACKUP_CREATED) || r->counts.nodes > COPY_NODES_MAX)
+		json_free(TAKE(r->copy_nodes));
+	if (r->copy_nodes)
+		json_add_str(r->copy_nodes, name);
+}
+
 static void restore_on_change(const char *kind, const char *name, const char *change, void *arg)
 {
 	struct restore *r = arg;
@@ -187,6 +235,11 @@ static void restore_on_change(const char *kind, const char *name, const char *ch
 	if (!text_starts(kind, "user") || !text_eq(change, BACKUP_CREATED))
 		restore_summary_add_change(r->summary, kind, name, change);
 	r->overwrites |= restore_overwrites(r, kind, change);
+	restore_count(r, kind, name, change);
+	if (text_eq(kind, "node") && text_eq(change, BACKUP_CREATED) &&
+		backup_arms(r->backup, command_db(r->cmd, NULL), name))
+		restore_summary_add(
+			r->created_armed, kind, name, "created, and armed for deployment");
 	if (!r->preview)
 		return;
 	/* those of an upload have to wait for its commit */
@@ -228,6 +281,7 @@ static void restore_begun(struct restore *r)
 		return;
 	}
 	r->reader.keys = r->keys;
+	r->reader.former = r->former;
 	if (r->snapshot_request) {
 		cmd->ends_with_client = cmd->endless = true;
 		if (restore_snapshot_new(&r->snapshot, cmd, r->snapshot_request, &r->reader,
@@ -255,7 +309,10 @@ static int restore_unlock_run(void *data, struct err *err)
 {
 	struct unlocking *u = data;
 
-	return restore_keys_unlock(u->keys, err);
+	if (u->keys)
+		return restore_keys_unlock(u->keys, err);
+	snapshot_keys_load(u->config_dir, u->former);
+	return 0;
 }
 
 static void restore_unlock_drop(void *data)
@@ -263,6 +320,8 @@ static void restore_unlock_drop(void *data)
 	struct unlocking *u = data;
 
 	restore_keys_free(u->keys);
+	keyset_free(u->former);
+	free(u->config_dir);
 	free(u);
 }
 
@@ -273,6 +332,7 @@ static void restore_on_unlocked(int rc, const char *why, void *arg)
 	r->job = NULL;
 	if (rc == 0) {
 		r->keys = TAKE(r->unlocking->keys);
+		r->former = TAKE(r->unlocking->former);
 		restore_begun(r);
 	} else if (rc == -EINVAL && r->reader.without_secrets) {
 		/* keys in an unknown form are not needed, because all secrets are left out */
@@ -282,21 +342,24 @@ static void restore_on_unlocked(int rc, const char *why, void *arg)
 	}
 }
 
-/* r->job stays NULL if the backup has no keys. */
+/* r->job stays NULL for a snapshot without keys, whose reader finds them itself. */
 static int restore_unlock(struct restore *r, const json *message, struct err *err)
 {
 	const json *object = json_at(message, "keys");
 	const char *password = NULL;
-	struct restore_keys *keys;
+	struct unlocking u = {NULL};
 	int rc = json_str_or(message, "password", NULL, &password, err);
 
-	if (rc < 0 || !object)
+	if (rc < 0 || (!object && r->snapshot_request))
 		return rc;
-	rc = restore_keys_new(&keys, object, password, err);
+	if (object)
+		rc = restore_keys_new(&u.keys, object, password, err);
+	else
+		rc = keyset_of_bundle(r->env->rt->identity->bundle, &u.former, err);
 	if (rc < 0)
 		return rc;
-	r->unlocking = xcalloc(1, sizeof(*r->unlocking));
-	r->unlocking->keys = keys;
+	u.config_dir = xstrdup(r->env->rt->conf->paths.config_dir);
+	r->unlocking = xmemdup(&u, sizeof(u));
 	r->job = worker_submit(r->env->rt->worker, restore_unlock_run, r->unlocking,
 		restore_unlock_drop, restore_on_unlocked, r);
 	return 0;
@@ -322,6 +385,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 	if (json_bool_or(object, "preview", false, &r->preview, err) < 0 ||
 		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
 		json_bool_or(object, "config", false, &options.config, err) < 0 ||
+		json_bool_or(object, "strict", false, &r->reader.strict, err) < 0 ||
 		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
 		json_str_or(object, "only", NULL, &only, err) < 0)
 		return -EINVAL;
@@ -329,9 +393,12 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		(object && r->mode == BACKUP_ADD))
 		return err_set(err, -EINVAL,
 			"'only' requires the mode \"merge\", and \"add\" takes no options");
+	options.locked = restore_on_locked;
 	options.same_secret = restore_same_secret;
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
+	if (only)
+		r->copy_nodes = json_new_array();
 	r->reader.config = options.config;
 	backup_set_options(r->backup, &options, only);
 	return 0;
@@ -375,6 +442,9 @@ static void restore_begin(struct command *cmd)
 	r->offers_copy = offers_copy;
 	r->summary = restore_summary_new();
 	r->losses = restore_summary_new();
+	r->armed = restore_summary_new();
+	r->created_armed = restore_summary_new();
+	r->locked = restore_summary_new();
 	r->snapshot_request =
 		text_eq(json_text(json_get(message, "step")), "snapshot") ? message : NULL;
 	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
@@ -596,6 +666,15 @@ static void restore_audit(const struct restore *r)
 			peer->user, peer->name);
 }
 
+static void restore_answer_lines(
+	struct restore *r, const char *name, const struct restore_summary *summary)
+{
+	const json *lines = restore_summary_lines(summary);
+
+	if (json_first(lines))
+		json_set(r->answer, name, json_clone(lines));
+}
+
 static void restore_on_checked(struct restore *r, const struct db *db)
 {
 	const char *const *names;
@@ -615,8 +694,12 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		return;
 	}
 	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
-	if (json_first(restore_summary_lines(r->losses)))
-		json_set(r->answer, "lost_secrets", json_clone(restore_summary_lines(r->losses)));
+	restore_answer_lines(r, "lost_secrets", r->losses);
+	restore_answer_lines(r, "armed", r->armed);
+	restore_answer_lines(r, "created_armed", r->created_armed);
+	restore_answer_lines(r, "locked", r->locked);
+	if (!r->dry_run && (r->overwrites || r->mode != BACKUP_INTO_EMPTY))
+		restore_answer_lines(r, "effects", r->summary);
 	restore_copy_gone_groups(r);
 	r->counts.deleted_nodes = backup_gone_nodes(r->backup, &names);
 	if (r->counts.deleted_nodes + r->counts.deleted_groups +
@@ -628,16 +711,16 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		return;
 	}
 	if (r->dry_run) {
-		r->counts.nodes =
-			backup_node_count(r->backup) - backup_existing_count(r->backup, true);
-		r->counts.groups =
-			backup_group_count(r->backup) - backup_existing_count(r->backup, false);
+		if (r->mode == BACKUP_INTO_EMPTY)
+			r->counts.groups = backup_group_count(r->backup);
 		restore_succeed(r->cmd);
 		return;
 	}
 	if (r->offers_copy && r->overwrites) {
-		command_reply(r->cmd, json_new_object_with("needs_copy",
-					      json_new_str(r->env->rt->conf->paths.state_dir)));
+		json_set_str(r->answer, "needs_copy", r->env->rt->conf->paths.state_dir);
+		if (r->copy_nodes)
+			json_set(r->answer, "copy_nodes", TAKE(r->copy_nodes));
+		command_reply(r->cmd, TAKE(r->answer));
 		return;
 	}
 	restore_audit(r);
@@ -666,14 +749,20 @@ static bool restore_prepare(struct restore *r, const struct db *db)
 	if (backup_problem_count(r->backup) > 0)
 		return false;
 	if (r->overwrites && !r->summarized && bitset_next(db_nodes(db), r->next_node, &node)) {
+		const char *name = db_node_name(db, node);
+
 		backup_each_loss(r->backup, db, node, restore_on_loss, r);
+		if (backup_arms(r->backup, db, name))
+			restore_summary_add(r->armed, "node", name, "armed for deployment");
 		r->next_node = node + 1;
 		return true;
 	}
 	if (!r->summarized)
 		r->write_accounts = restore_accounts_plan(r->accounts);
 	r->summarized = true;
-	return restore_summary_fold(r->losses) || restore_summary_fold(r->summary);
+	return restore_summary_fold(r->losses) || restore_summary_fold(r->summary) ||
+	       restore_summary_fold(r->armed) || restore_summary_fold(r->created_armed) ||
+	       restore_summary_fold(r->locked);
 }
 
 static void restore_check(struct command *cmd)

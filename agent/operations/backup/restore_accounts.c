@@ -17,7 +17,7 @@ struct restore_accounts {
 	struct restore_reader *reader;
 	enum backup_mode mode;
 	struct accounts_change *change; /* NULL: the plan has it */
-	bool has_uuid;
+	bool has_uuid, has_accounts;
 	bool left_out;			 /* an account could not be decrypted */
 	char *other_uuid;		 /* of the collective, if it stays and differs */
 	size_t restored[2], existing[2]; /* by kind */
@@ -237,8 +237,14 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		r->reader->left_out++;
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
 	}
-	if (r->reader->config && check_edited(r, kind, name, attributes, err) < 0)
-		return -EINVAL;
+	if (r->reader->config && check_edited(r, kind, name, attributes, err) < 0) {
+		char shown[TEXT_PRINTABLE_MAX];
+
+		if (r->reader->strict)
+			return -EINVAL;
+		backup_note(r->reader->backup, RESTORE_UNCHECKED "%s %s: %s", account_noun(kind),
+			text_printable(name, strlen(name), shown), err->text);
+	}
 	if (r->reader->config && !json_get(attributes, ACCOUNT_HASH)) {
 		add_present_attributes(r, kind, name, attributes);
 		action = ACCOUNT_REPLACE_BUT_PASSWORD;
@@ -257,6 +263,8 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	if (rc == 0 && r->mode == BACKUP_ADD)
 		note_existing(r, kind, name, attributes);
 	else if (rc >= 0)
+		r->has_accounts = true;
+	if (rc > 0 || (rc == 0 && r->mode == BACKUP_INTO_EMPTY))
 		r->restored[kind]++;
 	return rc;
 }
@@ -350,7 +358,7 @@ static void delete_others(struct restore_accounts *r, enum account_kind kind)
 
 struct plan *restore_accounts_plan(struct restore_accounts *r)
 {
-	bool any = r->restored[ACCOUNT_USER] || r->restored[ACCOUNT_GROUP];
+	bool any = r->has_accounts;
 
 	if ((any || r->reader->config || r->reader->exact) && !r->left_out &&
 		r->mode == BACKUP_REPLACE) {

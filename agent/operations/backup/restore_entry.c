@@ -16,6 +16,7 @@
 #include "plan/backup.h"
 #include "plan/backup_edit.h"
 #include "trust/hashed.h"
+#include "trust/keyset.h"
 #include "trust/seal.h"
 
 /* In backups of confluentdbutil: the attributes that the node's expressions use. */
@@ -63,6 +64,8 @@ static int open_value(const struct entry_reader *r, const char *key, const char 
 		return err_set(err, -EINVAL,
 			"the secret is not in the format that this program writes: to decrypt a "
 			"secret from confluentdbutil, put its keys.json beside main.json");
+	if (reader->former && keyset_open(reader->former, key, text, len, ret, ret_len, NULL) == 0)
+		return 0;
 	return seal_open(reader->bundle, key, text, len, ret, ret_len, err);
 }
 
@@ -192,14 +195,21 @@ static void read_text(
 	same = restore_entry_own(r, attribute, &own) && text_eq(own.text, text) &&
 	       edit.expression == (own.kind != DB_PLAIN);
 	/* A group is dynamic only if the backup has the text of its noderange. */
-	if (same && !text_eq(attribute, "noderange"))
+	if (same && !text_eq(attribute, "noderange")) {
 		backup_value(backup, attribute, BACKUP_KEEP, "", 0);
-	else if (same || text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark))
-		backup_value(backup, attribute, form, text, strlen(text));
-	else if (strstr(err.text, attribute))
-		backup_problem(backup, "%s", err.text);
-	else
-		backup_problem(backup, "%s: %s", attribute, err.text);
+		return;
+	}
+	if (!same && !text_eq(json_text(json_get(item, BACKUP_EDIT_MARK)), mark)) {
+		if (!strstr(err.text, attribute))
+			err_wrap(&err, 0, "%s", attribute);
+		if (r->reader->strict) {
+			backup_problem(backup, "%s", err.text);
+			return;
+		}
+		/* Without the name of the object, many nodes with this value have one note. */
+		backup_note(backup, RESTORE_UNCHECKED "%s", err.text);
+	}
+	backup_value(backup, attribute, form, text, strlen(text));
 }
 
 static void read_plain(const struct entry_reader *r, const char *attribute, const json *item)
@@ -267,7 +277,7 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 		backup_problem(backup, "%s: %s", attribute, err.text);
 		return;
 	}
-	if (r->reader->config && json_count(item) != (json_get(item, BACKUP_EDIT_MARK) ? 2u : 1u))
+	if (r->reader->strict && json_count(item) != (json_get(item, BACKUP_EDIT_MARK) ? 2u : 1u))
 		backup_problem(backup,
 			"%s: expected either \"value\" or \"expression\", and nothing else",
 			attribute);

@@ -17,9 +17,13 @@
 
 #include "wire/json.h"
 
+/* Begins the note about a failed check that is not strict. */
+#define RESTORE_UNCHECKED "Warning: accepted, although a command would refuse it: "
+
 struct backup;
 struct bundle;
 struct db;
+struct keyset;
 struct restore_keys;
 struct restore_summary;
 
@@ -27,6 +31,7 @@ struct restore_reader {
 	struct backup *backup;
 	const struct restore_keys *keys; /* NULL: the backup has none */
 	const struct bundle *bundle;	 /* of this collective */
+	const struct keyset *former;	 /* its kept keys, for a dump that has none; may be NULL */
 	/* A secret that the object has here already is taken as it is here, so that it counts as the same.
 	 * NULL: all secrets are sealed anew. */
 	const struct db *db;
@@ -34,6 +39,7 @@ struct restore_reader {
 	size_t left_out;      /* their number */
 	bool only_nodes;      /* users, user groups and the UUID are ignored */
 	bool config;	      /* edits are checked, and users keep what the backup lacks */
+	bool strict;	      /* an edit that fails its check is a problem, not a note */
 	bool exact;	      /* the backup has all accounts, even if it has none */
 	struct restore_summary *summary; /* gets the roles of new accounts; may be NULL */
 	size_t opened, unopened;	 /* secrets that confluent's keys have decrypted, and not */
