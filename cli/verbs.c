@@ -465,7 +465,7 @@ const struct verb verbs[] = {
 				{0, "keep-managers",
 					.help = "Keep collective.manager and the deployment state of existing nodes"},
 				{'y', "yes",
-					.help = "Do not ask for confirmation before --replace deletes anything"},
+					.help = "Do not ask before deleting, arming nodes, or going on without an undo copy"},
 				{0, "without-secrets",
 					.help = "Omit secrets and hashes that can't be decrypted or were redacted"},
 				{0, "keys", OPTION_VALUE, "FILE",

@@ -808,10 +808,14 @@ static int start_parts(struct agent *agent, struct err *err)
 	return agent->rt.identity->bundle ? agent_start_member(agent, false, err) : 0;
 }
 
-/* The commands are freed before the member that they use, and before the socket, whose requests they end. */
+/* The commands end before the member that they use, and before the socket, whose requests they end. They are freed
+ * last, because they annotate the answers to the requests that the other parts end. */
 static void stop_parts(struct agent *agent)
 {
-	commands_free(TAKE(agent->commands));
+	struct commands *commands = TAKE(agent->commands);
+
+	if (commands)
+		commands_end(commands);
 	agent_stop_member(agent);
 	signals_free(TAKE(agent->signals));
 	web_free(TAKE(agent->web));
@@ -821,6 +825,7 @@ static void stop_parts(struct agent *agent)
 	renewal_free(TAKE(agent->renewal));
 	socket_watch_free(TAKE(agent->socket_watch));
 	api_server_free(TAKE(agent->api));
+	commands_free(commands);
 	logins_free(TAKE(agent->logins));
 	read_group_free(TAKE(agent->read_group));
 	api_resources_free(TAKE(agent->resources));

@@ -633,14 +633,18 @@ struct commands *commands_new(const struct command_env *env)
 	return c;
 }
 
-void commands_free(struct commands *c)
+void commands_end(struct commands *c)
 {
 	struct command *cmd, *tmp;
 
-	if (!c)
-		return;
 	list_foreach_safe (cmd, tmp, &c->list, link)
 		command_fail(cmd, cmd->stop_error);
-	restore_free(c->restore);
+	restore_free(TAKE(c->restore));
+}
+
+void commands_free(struct commands *c)
+{
+	if (c)
+		commands_end(c);
 	free(c);
 }

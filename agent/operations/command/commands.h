@@ -18,6 +18,8 @@ extern const struct api_handlers commands_handlers;
 struct commands *commands_new(const struct command_env *env);
 /* Ends all open commands with an error. NULL is fine. */
 void commands_free(struct commands *c);
+/* Ends all commands, and discards a backup that is being uploaded. */
+void commands_end(struct commands *c);
 /* Call it after any change of the member's state: commands that wait for one check again. */
 void commands_changed(struct commands *c);
 /* Call it before the member is freed: ends the commands that use it, with the error `why`. */
