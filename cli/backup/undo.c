@@ -47,7 +47,8 @@ static void undo_print_snapshot(struct call *call, const char *revision, const j
 
 	if (json_number(gone, "at", &at, NULL) == 0)
 		name = snapshot_newest_before(call, "at", (int64_t)at);
-	else if (revision && num_i64(revision, &number) == 0)
+	else if (json_i64(gone, "revision", &number, NULL) == 0 ||
+		 (revision && num_i64(revision, &number) == 0))
 		name = snapshot_newest_before(call, "revision", number);
 	if (name)
 		output_line(call->err,

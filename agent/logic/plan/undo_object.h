@@ -18,7 +18,7 @@ struct undo_key {
 };
 
 /* Nodes can only join groups that exist, and a group can only go, or get a noderange, when its nodes have left. */
-enum undo_stage { UNDO_STATIC_GROUPS, UNDO_NODES, UNDO_OTHER_GROUPS, UNDO_RENAMES };
+enum undo_stage { UNDO_STATIC_GROUPS = 1, UNDO_NODES, UNDO_OTHER_GROUPS, UNDO_RENAMES };
 
 struct undo_object {
 	char *name;

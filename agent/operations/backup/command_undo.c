@@ -101,7 +101,10 @@ static void undo_refuse(struct command *cmd, int rc, const char *why)
 	if (rc == -ESTALE || (rc == -ENOENT && u->label)) {
 		json *gone = json_new_object();
 
-		if (u->target)
+		/* The revision of a command in a former etcd can't be compared with those of snapshots. */
+		if (u->reader)
+			json_set_i64(gone, "revision", u->target->created);
+		else if (u->target)
 			json_set_seconds(gone, "at", u->target->at);
 		command_send(cmd, "gone", gone);
 	}

@@ -15,6 +15,8 @@
 
 /* etcd reads all revisions since the first one before it sends anything. */
 #define SILENCE (60 * USEC_PER_SEC)
+/* Enough to try each endpoint of a large etcd. */
+#define WATCHES_MAX 8
 
 struct write {
 	char *key, *before, *after;
@@ -23,12 +25,15 @@ struct write {
 };
 
 struct undo_reader {
+	struct etcd *etcd;
 	const char *prefix;
 	const struct history_entry *entry;
 	struct undo *undo;
 	undo_read_fn *done;
 	void *arg;
 	struct etcd_watch *watch;
+	unsigned watches;
+	int64_t read;	      /* the undo has the command's writes up to this revision */
 	struct write *writes; /* since the last key of another kind */
 	size_t n_writes;
 };
@@ -102,6 +107,8 @@ static void reader_on_event(const struct etcd_event *event, void *arg)
 		reader_end(r, -EPROTO, "it lacks the entry of history");
 		return;
 	}
+	if (revision <= r->read)
+		return;
 	if (r->n_writes && r->writes[0].revision != revision)
 		reader_drop_writes(r);
 	/* No command can write a key with a NUL. */
@@ -111,8 +118,10 @@ static void reader_on_event(const struct etcd_event *event, void *arg)
 		reader_note_write(r, key, event);
 		return;
 	}
-	if (is_entry)
+	if (is_entry) {
 		rc = reader_add_writes(r);
+		r->read = revision;
+	}
 	reader_drop_writes(r);
 	if (rc < 0 || (is_entry && revision == r->entry->revision))
 		reader_end(r, rc, "the command has changed too many nodes");
@@ -122,30 +131,47 @@ static void reader_on_progress(int64_t revision UNUSED, void *arg UNUSED)
 {
 }
 
+static void reader_watch(struct undo_reader *r);
+
 static void reader_on_ended(enum etcd_watch_end why, const char *text, void *arg)
 {
-	reader_end(arg, why == ETCD_WATCH_COMPACTED ? -ESTALE : -EIO, text);
+	struct undo_reader *r = arg;
+
+	if ((why == ETCD_WATCH_FAILED || why == ETCD_WATCH_MOVED) && r->watches < WATCHES_MAX)
+		reader_watch(r);
+	else
+		reader_end(r, why == ETCD_WATCH_COMPACTED ? -ESTALE : -EIO, text);
 }
 
-struct undo_reader *undo_reader_new(struct member *member, const struct history_entry *entry,
-	struct undo *undo, undo_read_fn *done, void *arg)
+static void reader_watch(struct undo_reader *r)
 {
 	static const struct etcd_watch_ops ops = {.created = reader_on_progress,
 		.event = reader_on_event,
 		.batch = reader_on_progress,
 		.ended = reader_on_ended,
 		.previous = true};
+
+	etcd_watch_free(r->watch);
+	reader_drop_writes(r);
+	r->watches++;
+	/* A compaction at the first revision would drop its deletions in silence, so the watch begins one earlier. */
+	r->watch = etcd_watch_new(r->etcd, r->prefix, MAX(r->read, 1), &ops, r);
+	etcd_watch_expect(r->watch, r->entry->revision, SILENCE);
+}
+
+struct undo_reader *undo_reader_new(struct member *member, const struct history_entry *entry,
+	struct undo *undo, undo_read_fn *done, void *arg)
+{
 	struct undo_reader *r = xcalloc(1, sizeof(*r));
 
-	*r = (struct undo_reader){.prefix = member_prefix(member),
+	*r = (struct undo_reader){.etcd = member_etcd(member),
+		.prefix = member_prefix(member),
 		.entry = entry,
 		.undo = undo,
 		.done = done,
-		.arg = arg};
-	/* A compaction at the first revision would drop its deletions in silence, so the watch begins one earlier. */
-	r->watch =
-		etcd_watch_new(member_etcd(member), r->prefix, MAX(entry->created - 1, 1), &ops, r);
-	etcd_watch_expect(r->watch, entry->revision, SILENCE);
+		.arg = arg,
+		.read = entry->created - 1};
+	reader_watch(r);
 	return r;
 }
 

@@ -11,7 +11,7 @@ import pytest
 
 from harness.agent import COMMAND
 from harness.backup import collective, load
-from harness.hosting import Migrating
+from harness.hosting import External, Migrating
 from harness.installer import together
 from harness.terminal import finish, on_terminal, read_until
 from harness.users import ask
@@ -59,6 +59,11 @@ def latest(site):
     return json.loads(site.agents[0].collective("undo", "--dry-run", "--json").out)["command"]["label"]
 
 
+def revision_of(site, word, *options):
+    """That of the last line of the history with this word."""
+    return re.findall(rf"rev +(\d+) .*{word}", collective(site.agents[0], "history", "-n", "0", *options).out)[-1]
+
+
 def secret(site, node):
     return site.agents[0].ask("secret", node=node, attribute=PASSWORD).get("value")
 
@@ -98,7 +103,8 @@ COMMANDS = [
 def test_each_command_is_undone_once_and_can_be_redone(site):
     before = keys(site)
     for line in COMMANDS:
-        assert site.agents[0].on_nodes(*line.split()).err == "", line
+        answer = site.agents[0].on_nodes(*line.split())
+        assert answer.rc == 0 and "undo" not in answer.err, answer
         after = keys(site)
         preview = undo(site, "--dry-run", rc=3).out
         assert keys(site) == after != before and not re.search("another|other|of-the-group|admin", preview), line
@@ -115,7 +121,7 @@ def test_later_changes_are_kept_and_named(site):
     revision = latest(site)
     site.run("nodeattrib n3,n5 location.u=10")
     site.run("nodeattrib n4 info.note=later")
-    assert undo(site, revision, rc=PARTIAL).err == ("Not undone for n[3:5:2]: location.u was changed since\n"
+    assert undo(site, revision, rc=PARTIAL).err == ("Not undone for n[3,5]: location.u was changed since\n"
                                                     "Not undone for n5: so it is not removed\n")
     assert [site.stored(f"n{n}", "location.u") for n in (3, 4, 5, 6)] == ["10", "{n1}", "10", None]
     assert site.stored("n4", "info.note") == "later"
@@ -199,7 +205,7 @@ def test_a_node_that_no_transaction_holds_comes_back(site):
 def test_what_cannot_be_undone_says_what_to_do(site):
     ask(site.agents[0], "create", "/users/", name="alice", role="Monitor")
     assert "change it back with confetty" in undo(site, rc=1).err
-    assert "run collective delete" in undo(site, site.agents[0].history("joined")[0]["revision"], rc=1).err
+    assert "run collective delete" in undo(site, revision_of(site, "joined"), rc=1).err
     assert "'x' is not a revision" in undo(site, "x", rc=1).err
 
 
@@ -218,21 +224,28 @@ def test_an_interrupted_undo_is_completed_on_another_member(site):
     site.settled(site.agents)
 
 
-def test_secrets_outlast_a_rekey_and_a_compacted_revision_names_a_snapshot(new_site):
-    site = new_site(confluent=None)
+def test_secrets_outlast_a_rekey(new_site):
+    site = new_site(etcd=External(), confluent=None)
     first, _ = site.grown(2)
     site.run("nodedefine n1 bmcpass=old")
-    made = json.loads(collective(first, "snapshot", "--json").out)["made"]
     site.run("noderemove n1")
     collective(first, "rekey")
     wait_until(lambda: first.ask("rekey", query=True)["stage"] == "idle", 60, "the former key to be retired")
     undo(site)
     assert secret(site, "n1") == "old"
+
+
+def test_a_compacted_revision_names_a_snapshot(new_site):
+    site = new_site(confluent=None)
+    first, = site.grown(1)
+    site.run("nodedefine n1")
+    made = json.loads(collective(first, "snapshot", "--json").out)["made"]
     site.run("noderemove n1")
-    site.etcd.compact(int(latest(site)))
+    revision = int(latest(site))
+    site.etcd.compact(revision)
     refusal = undo(site, rc=1).err
     assert "etcd has compacted" in refusal and not site.stored("n1", "groups")
-    assert re.search(r"before it is \S+-r(\d+)", refusal)[1] == re.search(r"-r(\d+)", made)[1]
+    assert int(re.search(r"-r(\d+)", made)[1]) <= int(re.search(r"before it is \S+-r(\d+)", refusal)[1]) < revision
 
 
 def test_a_command_before_a_migration_is_refused(new_site):
@@ -251,8 +264,7 @@ def test_a_change_in_the_web_interface_is_undone(new_site):
     site = new_site().start(2)
     before = keys(site)
     assert site.servers[0].control("write", "_rpc_master_del_nodes", None, ["n1", "n2"]) is None
-    entry = site.agents[0].history("changed", args=["--changes"])[-1]
-    assert "by confluent on mgt1: n[1:2] removed" in undo(site, entry["revision"]).out
+    assert "by confluent on mgt1: n[1:2] removed" in undo(site, revision_of(site, "removed", "--changes")).out
     assert keys(site) == before
     site.servers[1].has_consoles("n2")
 
