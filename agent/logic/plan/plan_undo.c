@@ -85,7 +85,7 @@ static int plan_undo_work(
 {
 	int rc;
 
-	if (!plan->undo->env.open)
+	if (!plan->undo->env.unseal)
 		return err_set(err, -ECANCELED, "the undo was interrupted");
 	if (job->stage == UNDO_RENAMES)
 		return plan->undo->objects[job->number].renames

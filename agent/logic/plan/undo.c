@@ -107,7 +107,7 @@ static char *undo_read(const struct undo *undo, const char *key, const char *nam
 	const char *value, bool *ret_unreadable)
 {
 	const bool sealed = value && *value && undo_is_secret(name);
-	char *clear = sealed ? undo->env.open(key, value, undo->env.arg) : NULL;
+	char *clear = sealed ? undo->env.unseal(key, value, undo->env.arg) : NULL;
 
 	*ret_unreadable = sealed && !clear;
 	return clear ? clear : xstrdup_null(value);

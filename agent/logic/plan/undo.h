@@ -32,7 +32,7 @@ typedef void undo_report_fn(const char *kind, const char *name, const char *text
 
 struct undo_env {
 	/* Returns the secret that is sealed for this key, for secret_free(); NULL: it can't be opened. */
-	char *(*open)(const char *key, const char *sealed, void *arg);
+	char *(*unseal)(const char *key, const char *sealed, void *arg);
 	/* True: the transaction of this revision has moved nodes, as in a failover. */
 	bool (*moved)(int64_t revision, void *arg);
 	undo_report_fn *preview; /* as backup_options.preview */

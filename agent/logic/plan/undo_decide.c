@@ -42,7 +42,7 @@ static char *present_value(const struct deciding *d, const char *name)
 	if (value.len && undo_is_secret(name)) {
 		CLEANUP(freep) char *key = xasprintf("%s%s", d->prefix, name);
 
-		clear = d->undo->env.open(key, value.text, d->undo->env.arg);
+		clear = d->undo->env.unseal(key, value.text, d->undo->env.arg);
 	}
 	return clear ? clear : raw_text(name, &value);
 }
@@ -499,7 +499,7 @@ static enum undo_action decide_object(struct deciding *d)
 		(!d->exists && has_former))
 		return UNDO_NOTHING;
 	if (is_another_node(d))
-		return keep_all(d, "defined anew since");
+		return keep_all(d, "defined again since");
 	if (key && !key->before)
 		return decide_deletion(d);
 	if (!d->exists && (!key || key->after))

@@ -396,7 +396,7 @@ static void undo_on_keys(int rc, const char *why, void *arg)
 	if (command_refused(cmd, rc, why))
 		return;
 	u->keys = TAKE(u->loading->keys);
-	u->undo = undo_new(&(struct undo_env){.open = undo_on_open,
+	u->undo = undo_new(&(struct undo_env){.unseal = undo_on_open,
 		.moved = undo_on_moved,
 		.preview = undo_on_change,
 		.arg = cmd});
