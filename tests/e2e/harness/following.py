@@ -116,6 +116,10 @@ class Server:
 
     def revive(self, names=("confluent", "guard", "bridge", "agent")):
         """Continues those that are stopped, and starts those that have not run yet or whose end was planned."""
+        if not any(process and process.running for process in map(self.process, ("confluent", "guard", "bridge"))):
+            # The server has lost power, and a boot empties /run.
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(self.agent.config["hardware"]["guard"] + ".deadline")
         for name in names:
             process = self.process(name)
             if process and process.running:
