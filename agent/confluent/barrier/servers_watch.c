@@ -42,6 +42,7 @@ static const struct db *watch_read(const struct servers_watch *watch)
 	const struct api_database *database = watch->config.database;
 	struct api_age age;
 
+	/* cppcheck-suppress returnDanglingLifetime ; the database does not point to its age */
 	return database->read(&age, NULL, database->arg);
 }
 
