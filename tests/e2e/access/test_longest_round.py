@@ -73,6 +73,7 @@ OPERATIONS = {
     "pause": [{"reason": "x" * 500}, *too_long("reason")],
     "resume": [{}],
     "history": [{"max": 1000000}],
+    "undo": [{"dry_run": True}, *too_long("revision")],
     "changes": each("noderange", "n1-n1000000", "n1-n1000000,~x", "n1-n200000," + filled("-a{}", 60000)),
     "hardware": [{}],
     "console_log": [{"node": "n1", "lines": 2 ** 31 - 1}, *too_long("node")],
