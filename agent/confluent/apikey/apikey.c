@@ -1,11 +1,12 @@
 /*
  * States of a connection:
  *
- *     talking -> storing -> barrier -> disarming -> answered
- *        | ^                               |          ^
- *      recheck                             '-> hold --'
+ *     talking -> storing -> barrier -> disarming -> [second barrier] -> [hold] -> answered
+ *        | ^
+ *      recheck
  *
  * recheck: a node that is to be refused may have been armed on another member a moment ago.
+ * second barrier: only while one of the node's servers is catching up; see barrier_withholds().
  * hold: an installer gives up 1 s after the challenge. An answer that arrives while it closes is never read, and the
  * reset that follows can't be told from that of a client that has read it. So none is sent around that time.
  *
@@ -54,6 +55,7 @@ enum conn_state {
 	CONN_STORING,
 	CONN_BARRIER,
 	CONN_DISARMING,
+	CONN_SECOND_BARRIER,
 	CONN_HOLD,
 	CONN_ANSWERED,
 	CONN_ROLLBACK
@@ -79,7 +81,8 @@ struct conn {
 	struct loop_timer *timer;
 	usec_t deadline; /* of the talk, or of the rollback */
 	usec_t challenged;
-	bool counted; /* in the server's delays */
+	int64_t revision; /* of the key */
+	bool counted;	  /* in the server's delays */
 	char *peer;
 	struct handshake handshake;
 	struct api_write *write;
@@ -194,6 +197,7 @@ static void conn_roll_back(struct conn *c, const char *why)
 	c->state = CONN_ROLLBACK;
 	c->deadline = loop_now(c->server->config.rt->loop) + ROLLBACK_TIMEOUT;
 	loop_io_free(TAKE(c->io));
+	barrier_forget(TAKE(c->wait));
 	loop_timer_at(c->timer, USEC_NEVER);
 	(void)shutdown(c->fd, SHUT_RDWR);
 	conn_write(c, plan_apikey_copy(c->rollback), conn_on_rolled_back);
@@ -244,6 +248,22 @@ static void conn_finish(struct conn *c, bool reset)
 
 static void conn_decide(struct conn *c);
 
+/* The key is safe even if this wait has timed out. */
+static void conn_on_second_barrier(bool complete UNUSED, void *arg)
+{
+	struct conn *c = arg;
+
+	c->wait = NULL;
+	conn_answer_disarmed(c);
+}
+
+static void conn_await_disarming(struct conn *c, int64_t revision)
+{
+	c->state = CONN_SECOND_BARRIER;
+	c->wait = barrier_wait_for_node(
+		c->server->config.barrier, revision, c->handshake.name, conn_on_second_barrier, c);
+}
+
 static void conn_on_disarmed(int rc UNUSED, const char *why, struct plan *plan, void *arg)
 {
 	struct conn *c = arg;
@@ -255,6 +275,8 @@ static void conn_on_disarmed(int rc UNUSED, const char *why, struct plan *plan, 
 		conn_roll_back(c, why);
 	else if (!outcome.applied)
 		conn_refuse(c, why);
+	else if (c->io && barrier_withholds(c->server->config.barrier, c->revision))
+		conn_await_disarming(c, outcome.revision);
 	else
 		conn_answer_disarmed(c);
 }
@@ -301,6 +323,7 @@ static void conn_on_stored(int rc, const char *why, struct plan *plan, void *arg
 	}
 	plan_outcome(plan, &outcome);
 	c->state = CONN_BARRIER;
+	c->revision = outcome.revision;
 	c->wait = barrier_wait_for_node(
 		c->server->config.barrier, outcome.revision, c->handshake.name, conn_on_barrier, c);
 }
@@ -417,6 +440,7 @@ static void conn_lose(struct conn *c, const char *why, bool reset)
 	case CONN_DISARMING:
 		loop_io_free(TAKE(c->io));
 		break;
+	case CONN_SECOND_BARRIER:
 	case CONN_HOLD:
 		conn_roll_back(c, why);
 		break;
@@ -452,7 +476,7 @@ static void conn_on_timer(void *arg)
 
 	if (c->state == CONN_RECHECK)
 		conn_decide(c);
-	else if (c->state == CONN_STORING || c->state == CONN_BARRIER || c->state == CONN_DISARMING)
+	else if (c->state >= CONN_STORING && c->state <= CONN_SECOND_BARRIER)
 		conn_count(c, true);
 	else if (c->state == CONN_HOLD)
 		conn_answer_disarmed(c);
@@ -531,8 +555,7 @@ void apikey_server_free(struct apikey_server *server)
 	if (!server)
 		return;
 	while ((c = list_first(&server->conns, struct conn, link))) {
-		if (c->state == CONN_DISARMING || c->state == CONN_HOLD ||
-			c->state == CONN_ROLLBACK)
+		if (c->state >= CONN_DISARMING && c->state != CONN_ANSWERED)
 			log_disarmed(c->handshake.name, "this member is stopping");
 		conn_free(c);
 	}

@@ -31,6 +31,7 @@ struct barrier {
 	int64_t heard,
 		answered; /* the highest revisions that this member was asked for there, and has confirmed */
 	int64_t heard_report;
+	int64_t withheld; /* the highest that another member has answered */
 };
 
 struct barrier_wait {
@@ -39,6 +40,9 @@ struct barrier_wait {
 	bool report;
 	barrier_done_fn *done;
 	void *arg;
+	/* For the question of another member. */
+	const struct barrier *barrier;
+	struct link_stream *stream;
 };
 
 /* A question to another member. */
@@ -50,12 +54,14 @@ struct question {
 
 /* ---- questions to other members ---- */
 
-static void question_on_answer(
-	int rc, const char *why UNUSED, const struct buf *answer UNUSED, void *arg)
+static void question_on_answer(int rc, const char *why UNUSED, const struct buf *answer, void *arg)
 {
 	struct question *q = arg;
 	bool older = rc == -EPROTONOSUPPORT;
+	int64_t withheld;
 
+	if (rc == 0 && answer->len && num_i64(answer->data, &withheld) == 0)
+		q->barrier->withheld = MAX(q->barrier->withheld, MIN(withheld, q->member->asked));
 	q->member->question = NULL;
 	rounds_answered(q->member, rc == 0 || older, loop_now(q->barrier->config.loop));
 	barrier_changed(q->barrier);
@@ -326,6 +332,16 @@ void barrier_mark_report(struct barrier_wait *wait)
 	wait->report = true;
 }
 
+static int64_t barrier_withheld_here(const struct barrier *b)
+{
+	return b->config.withheld ? b->config.withheld(b->config.arg) : 0;
+}
+
+bool barrier_withholds(const struct barrier *barrier, int64_t revision)
+{
+	return revision <= MAX(barrier->withheld, barrier_withheld_here(barrier));
+}
+
 const char *barrier_late_member(struct barrier *barrier, const struct barrier_wait *wait)
 {
 	const struct rounds_member *member = rounds_late(&barrier->rounds, &wait->wait);
@@ -347,7 +363,12 @@ void barrier_forget(struct barrier_wait *wait)
 
 static void answer_on_done(bool complete, void *arg)
 {
-	link_stream_finish(arg, complete ? NULL : "confluent does not have that revision yet");
+	const struct barrier_wait *wait = arg;
+	CLEANUP(freep) char *withheld = xasprintf("%" PRId64, barrier_withheld_here(wait->barrier));
+
+	(void)!link_stream_send(wait->stream, withheld, strlen(withheld));
+	link_stream_finish(
+		wait->stream, complete ? NULL : "confluent does not have that revision yet");
 }
 
 static void answer_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
@@ -374,7 +395,10 @@ int barrier_accept(
 	if (rc < 0)
 		return rc;
 	wait = barrier_add(
-		barrier, revision, json_is_array(needs) ? needs : NULL, answer_on_done, stream);
+		barrier, revision, json_is_array(needs) ? needs : NULL, answer_on_done, NULL);
+	wait->arg = wait;
+	wait->barrier = barrier;
+	wait->stream = stream;
 	wait->wait.local = true;
 	if (barrier->config.asked)
 		barrier->config.asked(

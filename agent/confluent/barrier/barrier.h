@@ -2,13 +2,14 @@
  * struct barrier: waits until confluents have a revision of etcd. The next step of a node may go to any of its servers
  * (barrier/servers.h), so a write that this step depends on is answered only when their confluents have it.
  *
- * A question is a stream of the channel without any bytes, which the other member finishes when its confluent has the
- * revision:
+ * A question is a stream of the channel, which the other member finishes when its confluent has the revision:
  *
  *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}
  *
  * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision. "report":true stands
  * for ASKER_REPORT, and "poll":true for BARRIER_POLL, which releases before 0.6.0 take for an ordinary question.
+ *
+ * The only bytes of the stream are the result of barrier_config.withheld, in decimal. Releases before 0.6.0 send none.
  *
  * A member that can't be reached is asked again while it is active, and answers through etcd (barrier/MEMBER). One whose
  * release lacks the service has no confluent that follows it, and counts as done. A member whose confluent is slow or hangs
@@ -54,6 +55,8 @@ struct barrier_config {
 	int64_t (*applied)(void *arg);
 	/* The revision up to which it has what `asked` has named. May be NULL. */
 	int64_t (*needed)(void *arg);
+	/* A key up to this revision may be withheld from confluent until its node is disarmed. May be NULL. */
+	int64_t (*withheld)(void *arg);
 	/* Somebody begins to wait for this revision. May be NULL. */
 	void (*asked)(int64_t revision, const json *needs, enum asker asker, void *arg);
 	void *arg;
@@ -79,6 +82,9 @@ struct barrier_wait *barrier_wait_for_member(struct barrier *barrier, int64_t re
 	const char *member, barrier_done_fn *done, void *arg);
 /* The wait is for a node's report. Call it at once. */
 void barrier_mark_report(struct barrier_wait *wait);
+/* True: a server that was still catching up may have confirmed the key of this revision. It would fail the node's first
+ * request (MIRROR_ANSWERS), so the node has to wait for its disarming, too. */
+bool barrier_withholds(const struct barrier *barrier, int64_t revision);
 /* The name of a member that keeps the wait from ending, valid in this turn of the loop; NULL: this one does. */
 const char *barrier_late_member(struct barrier *barrier, const struct barrier_wait *wait);
 /* done is not called any more. NULL is fine. */

@@ -75,6 +75,7 @@ struct follow {
 	struct permit_facts facts;
 	struct permit permit;
 	struct allow allowed; /* as sent on this link; zeroed: nothing was */
+	int64_t served_after; /* later revisions have followed the order to serve on the link */
 	usec_t deadline;      /* as the guard was given it */
 	struct program_conn *shutdown;
 	struct failsafe *failsafe;
@@ -767,6 +768,8 @@ static void follow_instruct_bridge(struct follow *f)
 	if (p->sm.state == PERMIT_STARTING || follow_is(f, BRIDGE_UNREACHABLE) ||
 		allow_equal(&p->allow, &f->allowed))
 		return;
+	if (!f->allowed.serving)
+		f->served_after = f->facts.cached;
 	f->allowed = p->allow;
 	follow_send(allow_encode(&p->allow), f);
 }
@@ -906,6 +909,11 @@ int64_t follow_needed(const struct follow *f)
 	list_foreach (d, &f->demands, link)
 		revision = MIN(revision, d->revision - 1);
 	return revision;
+}
+
+int64_t follow_withheld(const struct follow *f)
+{
+	return f->allowed.serving ? f->served_after : INT64_MAX;
 }
 
 void follow_asked(struct follow *f, int64_t revision, const json *needs, enum asker asker)

@@ -51,9 +51,10 @@ struct follow_config {
 
 /* A supply_new_fn; arg is a struct follow_config, which is copied. The `self` of the result is the struct follow. */
 struct supply follow_supply(const struct supply_config *supply, void *arg);
-/* For barrier_config.applied, .needed and .asked. */
+/* For barrier_config.applied, .needed, .withheld and .asked. */
 int64_t follow_applied(const struct follow *follow);
 int64_t follow_needed(const struct follow *follow);
+int64_t follow_withheld(const struct follow *follow);
 void follow_asked(struct follow *follow, int64_t revision, const json *needs, enum asker asker);
 /* The revision that confluent has; INT64_MAX unless it follows, since a load brings it up to date at once. */
 int64_t follow_progress(const struct follow *follow);

@@ -106,6 +106,13 @@ static int64_t wing_get_needed(void *arg)
 	return wing->follow ? follow_needed(wing->follow) : 0;
 }
 
+static int64_t wing_get_withheld(void *arg)
+{
+	const struct wing *wing = arg;
+
+	return wing->follow ? follow_withheld(wing->follow) : 0;
+}
+
 static void wing_on_asked(int64_t revision, const json *needs, enum asker asker, void *arg)
 {
 	const struct wing *wing = arg;
@@ -154,6 +161,7 @@ static void wing_start_barriers(struct wing *wing)
 		.confirmed = wing_on_confirmed,
 		.applied = wing_get_applied,
 		.needed = wing_get_needed,
+		.withheld = wing_get_withheld,
 		.asked = wing_on_asked,
 		.arg = wing,
 	});

@@ -434,8 +434,9 @@ static void commit_note_report(struct commit *c, const json *call)
 		c->answer_by = installer->answer_by;
 		installer->expires = 0;
 	}
-	/* Only agents read the arming and the sealed key, and a new key has passed the barrier when it is stored. */
-	c->translation.everywhere = report == REPORT_PROFILE;
+	/* Only agents read the arming and the sealed key. A server that is catching up accepts a new key only when the
+	 * token is gone (MIRROR_ANSWERS). */
+	c->translation.everywhere = report == REPORT_PROFILE || report == REPORT_KEY;
 }
 
 void commit_begin(struct bridge *b, const json *call)

@@ -14,7 +14,7 @@
 
 static struct side {
 	struct barrier *barrier;
-	int64_t applied, needed, asked;
+	int64_t applied, needed, withheld, asked;
 	json *needs; /* of the last question */
 	unsigned questions;
 	bool polled;
@@ -38,6 +38,11 @@ static int64_t on_applied(void *arg)
 static int64_t on_needed(void *arg)
 {
 	return ((struct side *)arg)->needed;
+}
+
+static int64_t on_withheld(void *arg)
+{
+	return ((struct side *)arg)->withheld;
 }
 
 static void on_asked(int64_t revision, const json *needs, enum asker asker, void *arg)
@@ -91,6 +96,7 @@ static void start(struct side *side, unsigned member, const char *other, bool fo
 		.members = on_members,
 		.applied = follows ? on_applied : NULL,
 		.needed = on_needed,
+		.withheld = on_withheld,
 		.asked = on_asked,
 		.arg = side,
 	};
@@ -218,6 +224,20 @@ START_TEST(a_wait_for_a_node_ends_before_confluent_has_the_rest)
 }
 END_TEST
 
+START_TEST(an_answer_tells_whether_the_key_is_withheld)
+{
+	static const int64_t withheld[] = {9, 10, INT64_MAX};
+
+	two.withheld = withheld[_i];
+	barrier_wait_for_node(one.barrier, 10, "n1", on_done, NULL);
+	two_has_needs(10);
+	assert_ends(true);
+	ck_assert_int_eq(barrier_withholds(one.barrier, 10), _i > 0);
+	ck_assert_int_eq(barrier_withholds(two.barrier, 10), _i > 0);
+	ck_assert(!barrier_withholds(one.barrier, 11));
+}
+END_TEST
+
 START_TEST(a_wait_for_everything_does_not_end_with_some_nodes)
 {
 	barrier_wait_for_node(one.barrier, 9, "n1", on_done, NULL);
@@ -316,6 +336,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, it_ends_with_the_barrier);
 	tcase_add_test(t, a_forgotten_wait_leaves_nothing_once_the_member_confirms);
 	tcase_add_test(t, a_wait_for_a_node_ends_before_confluent_has_the_rest);
+	tcase_add_loop_test(t, an_answer_tells_whether_the_key_is_withheld, 0, 3);
 	tcase_add_test(t, a_wait_for_everything_does_not_end_with_some_nodes);
 	tcase_add_loop_test(t, an_answer_does_not_count_for_a_node_that_the_question_lacked, 0, 2);
 	tcase_add_test(t, many_nodes_take_several_questions);
