@@ -13,16 +13,7 @@
 
 /* ---- values before and after ---- */
 
-/* Returns the text that etcd has for the value. The caller frees it, as all texts here. */
-static char *text_in_etcd(const char *attribute, const struct db_value *value)
-{
-	CLEANUP(buf_done) struct buf raw = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
-
-	(void)!plan_raw_text(attribute, value, &raw);
-	return xstrdup(buf_cstr(&raw));
-}
-
-/* Returns what the node has or inherits now; "": nothing. */
+/* Returns what the node has or inherits now; "": nothing. The caller frees it, as all strings here. */
 static char *value_before(const struct db *db, const char *node, const char *attribute)
 {
 	struct db_value value;
@@ -30,7 +21,7 @@ static char *value_before(const struct db *db, const char *node, const char *att
 
 	if (!db_node_find(db, node, &number) || !db_node_value(db, number, attribute, &value))
 		return xstrdup("");
-	return text_in_etcd(attribute, &value);
+	return plan_raw_string(attribute, &value);
 }
 
 /* Returns what a remaining node or group has itself after the restore; NULL: nothing. */
@@ -49,7 +40,7 @@ static char *own_value_after(const struct backup *backup, const struct db *db, b
 		return NULL;
 	if (object && backup_deletes(backup, object, node, attribute))
 		return NULL;
-	return text_in_etcd(attribute, &own);
+	return plan_raw_string(attribute, &own);
 }
 
 /* Returns what the node has or inherits after the restore; "": nothing. */

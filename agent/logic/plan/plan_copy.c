@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "expression/expression.h"
 #include "model/keys.h"
@@ -32,6 +33,13 @@ int plan_raw_text(const char *name, const struct db_value *value, struct buf *ou
 	if (value->kind == DB_PLAIN && attribute && attribute->expression)
 		return expression_escape(value->text, value->len, out);
 	return buf_add(out, value->text, value->len);
+}
+
+char *plan_raw_string(const char *name, const struct db_value *value)
+{
+	CLEANUP(buf_wipe) struct buf raw = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
+
+	return xstrdup(plan_raw_text(name, value, &raw) == 0 ? buf_cstr(&raw) : value->text);
 }
 
 static void plan_copy_put_value(

@@ -317,6 +317,8 @@ void plan_compare_group(const struct db *db, const char *name, struct unit *unit
 
 /* Adds the text that etcd has for a value of the database: with literal braces doubled. */
 int plan_raw_text(const char *name, const struct db_value *value, struct buf *out);
+/* Returns the same as a string. The caller frees it. */
+char *plan_raw_string(const char *name, const struct db_value *value);
 /* Copies all keys but `groups` and `noderange` from one name below folder to another. Adds the
  * conditions that the old object is unchanged and that the new one does not exist. number: of the
  * node or group in the database. */

@@ -23,14 +23,6 @@ struct deciding {
 
 /* ---- values ---- */
 
-/* The caller frees the text. */
-static char *raw_text(const char *name, const struct db_value *value)
-{
-	CLEANUP(buf_wipe) struct buf raw = BUF_INIT(2 * ATTRIBUTE_VALUE_MAX);
-
-	return xstrdup(plan_raw_text(name, value, &raw) == 0 ? buf_cstr(&raw) : value->text);
-}
-
 /* Returns the object's own value in the form of struct undo_key, for secret_free(); NULL: it has none. */
 static char *present_value(const struct deciding *d, const char *name)
 {
@@ -44,7 +36,7 @@ static char *present_value(const struct deciding *d, const char *name)
 
 		clear = d->undo->env.unseal(key, value.text, d->undo->env.arg);
 	}
-	return clear ? clear : raw_text(name, &value);
+	return clear ? clear : plan_raw_string(name, &value);
 }
 
 /* key: NULL if the command has not written the attribute. */
@@ -281,7 +273,7 @@ static char *effective_value(
 
 		if (db_group_find(d->db, i < list.n ? list.at[i] : DB_EVERYTHING, &group) &&
 			db_group_own(d->db, group, name, &value))
-			return raw_text(name, &value);
+			return plan_raw_string(name, &value);
 	}
 	return xstrdup("");
 }
