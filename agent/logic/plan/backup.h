@@ -62,7 +62,7 @@ struct backup_options {
 	void (*preview)(const char *kind, const char *name, const char *change, void *arg);
 	/* backup_check() calls it for each node or group whose lock prevents a change. May be NULL. */
 	void (*locked)(const char *kind, const char *name, void *arg);
-	/* For BACKUP_FILL and backup_each_loss(). True: the sealed text under this key of the database is that secret. */
+	/* For BACKUP_FILL, lost secrets and tokens. True: the sealed text under this key of the database is that secret. */
 	bool (*same_secret)(const char *key, const char *sealed, const char *clear, void *arg);
 	void *arg;
 };

@@ -24,6 +24,20 @@ static char *value_before(const struct db *db, const char *node, const char *att
 	return plan_raw_string(attribute, &value);
 }
 
+/* Takes the string, and empties it if it is an empty token: that is encrypted like any secret, but arms nothing. */
+static char *without_empty_token(
+	const struct backup *backup, bool node, const char *name, const char *attribute, char *text)
+{
+	CLEANUP(freep) char *key = NULL;
+
+	if (!text_eq(attribute, APIKEY_TOKEN))
+		return text;
+	key = xasprintf("%s%s/%s", node ? KEY_NODES : KEY_GROUPS, name, attribute);
+	if (backup_is_empty_secret(backup, key, text))
+		*text = '\0';
+	return text;
+}
+
 /* Returns what a remaining node or group has itself after the restore; NULL: nothing. */
 static char *own_value_after(const struct backup *backup, const struct db *db, bool node,
 	const char *name, const char *attribute)
@@ -34,13 +48,13 @@ static char *own_value_after(const struct backup *backup, const struct db *db, b
 	uint32_t number;
 
 	if (value && !value->keep)
-		return xstrdup(value->text);
+		return without_empty_token(backup, node, name, attribute, xstrdup(value->text));
 	if (!plan_find_object(db, node, name, &number) ||
 		!plan_own_value(db, node, number, attribute, &own))
 		return NULL;
 	if (object && backup_deletes(backup, object, node, attribute))
 		return NULL;
-	return plan_raw_string(attribute, &own);
+	return without_empty_token(backup, node, name, attribute, plan_raw_string(attribute, &own));
 }
 
 /* Returns what the node has or inherits after the restore; "": nothing. */
@@ -65,6 +79,16 @@ static char *value_after(
 	if (!text)
 		text = own_value_after(backup, db, false, DB_EVERYTHING, attribute);
 	return text ? text : xstrdup("");
+}
+
+/* True: the restore gives the node a value that is new and not empty. An unchanged secret keeps its ciphertext. */
+static bool sets_another(
+	const struct backup *backup, const struct db *db, const char *node, const char *attribute)
+{
+	CLEANUP(freep) char *before = value_before(db, node, attribute);
+	CLEANUP(secret_freep) char *after = value_after(backup, db, node, attribute);
+
+	return *after && !text_eq(before, after);
 }
 
 /* ---- locks ---- */
@@ -146,6 +170,11 @@ bool backup_respect_lock(const struct backup *backup, const struct db *db,
 		if (lock_keep_inherited(backup, db, object, decisive[i]))
 			s.differs = true;
 	}
+	/* A group's token is encrypted for the group's key in etcd, so the node hides it instead of copying it. */
+	if (node && sets_another(backup, db, object->name, APIKEY_TOKEN)) {
+		backup_override(object, APIKEY_TOKEN, "");
+		s.differs = true;
+	}
 	return s.differs;
 }
 
@@ -153,15 +182,12 @@ bool backup_respect_lock(const struct backup *backup, const struct db *db,
 
 bool backup_arms(const struct backup *backup, const struct db *db, const char *node)
 {
-	static const char *const arming[] = {DEPLOYMENT_PENDING, APIKEY_ARMED};
+	static const char *const arming[] = {DEPLOYMENT_PENDING, APIKEY_ARMED, APIKEY_TOKEN};
 
 	if (backup_mode(backup) == BACKUP_REPLACE && !backup_find_written(backup, true, node))
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(arming); i++) {
-		CLEANUP(freep) char *before = value_before(db, node, arming[i]);
-		CLEANUP(freep) char *after = value_after(backup, db, node, arming[i]);
-
-		if (*after && !text_eq(before, after))
+		if (sets_another(backup, db, node, arming[i]))
 			return true;
 	}
 	return false;

@@ -51,7 +51,7 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 /* Returns NULL if the restore does not write this node or group. */
 const struct backup_object *backup_find_written(
 	const struct backup *backup, bool node, const char *name);
-/* Gives a complete object this text for an attribute that is not hidden, whatever the backup had. */
+/* Gives a complete object this text for the attribute, whatever the backup had. A secret can only be emptied. */
 void backup_override(struct backup_object *object, const char *name, const char *text);
 /* True: the sealed text under this key of the database is that of an empty secret. */
 bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed);

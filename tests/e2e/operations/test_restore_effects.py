@@ -2,15 +2,18 @@
 
 import json
 import os
+import re
 
 import pytest
 
 from harness.backup import change_key, collective, load
+from harness.manual import DOCS
 from harness.terminal import at_terminal, finish, read_until
 from harness.users import ask
 from harness.users import make_members  # noqa: F401 (a fixture)
 
 SECRET = "secret.hardwaremanagementpassword"
+TOKEN = "secret.selfapiarmtoken"
 PENDING = "nodelist deployment.pendingprofile=el9"
 
 
@@ -65,6 +68,49 @@ def test_arming_is_confirmed_at_a_terminal(members, tmp_path, options):
         assert mgt1.run("nodeattrib everything deployment.pendingprofile").count("el9") == pending
     mgt1.run("nodeattrib n3 deployment.pendingprofile=")
     assert finish(*at_terminal(mgt1, *args, "--yes"), b"restored 1 node") == (0, False)
+
+
+def test_a_used_token_arms_a_node_unless_that_is_locked(members, tmp_path):
+    mgt1 = members[0]
+    mgt1.run(f"nodegroupdefine media {TOKEN}=shared")
+    mgt1.run(f"nodedefine n1-n3 {TOKEN}=own")
+    mgt1.run("nodedefine n4-n5 groups=media")
+    mgt1.run(f"nodedefine n6 {TOKEN}=")
+    backup = back_up(mgt1, "dump", tmp_path / "backup")
+    mgt1.run(f"nodeattrib n1,n2,n6 -c {TOKEN}")
+    mgt1.run(f"nodegroupattrib media -c {TOKEN}")
+    ask(mgt1, "update", "/noderange/n2,n5/deployment/lock", lock="locked")
+    facts = json.loads(collective(mgt1, "restore", backup, "--merge", "--json").out)
+    assert facts["armed"] == ["n[1,4]: armed for deployment"] and facts["locked"][0].startswith("n[2,5]: ")
+    tokens = [mgt1.collective("secret", "get", f"n{number}", TOKEN).out.strip() for number in range(1, 7)]
+    assert tokens == ["own", "", "own", "shared", "", ""]
+
+
+def test_a_lock_prevents_no_deletion(members, tmp_path):
+    mgt1 = members[0]
+    backup = install(mgt1, tmp_path)
+    mgt1.run("nodedefine x1-x2")
+    ask(mgt1, "update", "/noderange/x1-x2/deployment/lock", lock="locked")
+    mgt1.run("noderemove x1")
+    assert "x2: deleted" in collective(mgt1, "restore", backup, "--replace").err
+    assert "x" not in mgt1.run("nodelist")
+
+
+def test_the_lines_of_the_guide_arm_no_node(new_site, tmp_path):
+    mgt1, = new_site(confluent=None).grown(1)
+    mgt1.run("nodedefine n1-n9 deployment.pendingprofile=el9")
+    backup = back_up(mgt1, "dump", tmp_path / "backup")
+    collective(mgt1, "snapshot")
+    mgt1.run("nodeattrib n1-n8 deployment.pendingprofile=")
+    mgt1.run("noderemove n9")
+    with open(os.path.join(DOCS, "backup.md"), encoding="utf-8") as page:
+        preview, listing, only = re.findall("# collective ((?:restore|snapshot) .*)", page.read())
+    assert collective(mgt1, *preview.replace("/root/backup-monday", backup).split(), rc=3).out.endswith(
+        "Would create 1 node; nothing was written\n")
+    snapshot = re.search(r"\S+-manual", collective(mgt1, *listing.split()).out)[0]
+    answer = collective(mgt1, *re.sub(r"mgt1@\S+", snapshot, only).split())
+    assert answer.out == "restored 1 node and 0 groups\n" and "Changed: n9: created" in answer.err
+    assert mgt1.run(PENDING) == "n9\n"
 
 
 def test_a_lock_outlives_its_group(members, tmp_path):
