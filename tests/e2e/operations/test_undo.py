@@ -10,8 +10,9 @@ import threading
 import pytest
 
 from harness.agent import COMMAND
-from harness.backup import collective, load
+from harness.backup import change_key, collective, load
 from harness.hosting import External, Migrating
+from harness.httpproxy import HttpProxy
 from harness.installer import together
 from harness.terminal import finish, on_terminal, read_until
 from harness.users import ask
@@ -224,15 +225,52 @@ def test_an_interrupted_undo_is_completed_on_another_member(site):
     site.settled(site.agents)
 
 
-def test_secrets_outlast_a_rekey(new_site):
-    site = new_site(etcd=External(), confluent=None)
+def test_secrets_outlast_a_rekey(new_site, each_etcd):
+    site = new_site(etcd=each_etcd, confluent=None)
     first, _ = site.grown(2)
-    site.run("nodedefine n1 bmcpass=old")
-    site.run("noderemove n1")
+    site.run("nodedefine n1-n4 bmcpass=old")
+    labels = []
+    for line in ("nodeattrib n1 bmcpass=new", "noderename n2 m2", "nodedefine n5 bmcpass=new", "noderemove n3",
+                 "noderemove n4"):
+        site.run(line)
+        labels.append(latest(site))
     collective(first, "rekey")
-    wait_until(lambda: first.ask("rekey", query=True)["stage"] == "idle", 60, "the former key to be retired")
     undo(site)
-    assert secret(site, "n1") == "old"
+    wait_until(lambda: first.ask("rekey", query=True)["stage"] == "idle", 60, "the former key to be retired")
+    change_key(first)
+    for label in labels[:-1]:
+        undo(site, label)
+    assert [(node, secret(site, node)) for node in site.run("nodelist").split()] == [
+        (f"n{number}", "old") for number in range(1, 5)]
+
+
+@pytest.mark.takes(15)
+def test_a_broken_watch_is_resumed(new_site):
+    site = new_site(etcd=External(), confluent=None)
+    site.net.kind = HttpProxy
+    first, = site.grown(1)
+    site.run("nodedefine n[1:1000] info.note=" + "x" * 2000)
+    before = keys(site)
+    site.run("noderemove everything")
+    starts, limits = [], []
+
+    def on_request(_, connection, __, body):
+        if connection.watch and b"prev_kv" in body:
+            starts.append(int(json.loads(body)["create_request"]["start_revision"]))
+            connection.note = limits.pop() if limits else None
+
+    def on_answer(_, connection, data):
+        if connection.note is not None:
+            connection.note -= len(data)
+            if connection.note < 0:
+                raise ConnectionResetError
+
+    first.proxies[0].on_request, first.proxies[0].on_answer = on_request, on_answer
+    limits[:] = [1000] * 100
+    assert "nothing was changed" in undo(site, rc=1).err and not site.stored("n1", "groups")
+    starts[:], limits[:] = [], [2_500_000, 0]
+    assert "1000 nodes are back" in undo(site).out and keys(site) == before
+    assert len(starts) == 3 and starts[0] == starts[1] < starts[2]
 
 
 def test_a_compacted_revision_names_a_snapshot(new_site):
@@ -267,6 +305,39 @@ def test_a_change_in_the_web_interface_is_undone(new_site):
     assert "by confluent on mgt1: n[1:2] removed" in undo(site, revision_of(site, "removed", "--changes")).out
     assert keys(site) == before
     site.servers[1].has_consoles("n2")
+
+
+WEB_CALLS = [
+    ("set_node_attributes", {node: {"info.note": {"expression": "{n1}"}, PASSWORD: "web"} for node in ("w1", "w2")},
+     False),
+    ("set_node_attributes", {"w1": {"groups": ["b", "a"]}}, False),
+    ("set_node_attributes", {"w3": {"groups": ["a"]}}, True),
+    ("set_node_attributes", {"w1": {"info.note": "x"}, "w2": {"info.note": "y"}}, False),
+    ("clear_node_attributes", ["w1", "w2"], ["location.u"]),
+    ("rename_nodes", {"w1": "v1"}),
+    ("rename_nodes", {"w1": "v1", "w2": "v2"}),
+    ("set_group_attributes", {"a": {"nodes": ["w1"], PASSWORD: "web"}}, False),
+    ("set_group_attributes", {"c": {"nodes": ["w1"]}}, True),
+    ("clear_group_attributes", ["a"], [PASSWORD]),
+    ("rename_nodegroups", {"a": "c"}),
+    ("del_groups", ["a"]),
+]
+
+
+@pytest.mark.confluent
+def test_each_kind_of_change_through_confluent_is_undone(new_site):
+    site = new_site().start(1)
+    site.run("nodegroupdefine a bmcpass=old")
+    site.run("nodegroupdefine b")
+    site.run("nodedefine w1-w2 groups=a,b location.u={n1} collective.manager=mgt1")
+    for function, *arguments in WEB_CALLS:
+        site.serving()
+        before = keys(site)
+        assert site.servers[0].control("write", "_rpc_master_" + function, None, *arguments) is None
+        assert keys(site) != before
+        undo(site, revision_of(site, "confluent", "--changes"))
+        assert keys(site) == before and secret(site, "w2") == "old", (function, arguments)
+        site.servers[0].has("w2", "location.u", "2")
 
 
 def random_command(chance, site, serial):
