@@ -53,7 +53,7 @@ static void undo_print_snapshot(struct call *call, const char *revision, const j
 	if (name)
 		output_line(call->err,
 			"The newest snapshot before it is %s; compare: collective restore %s "
-			"--merge --dry-run",
+			"--merge --keep-managers --dry-run",
 			name, name);
 	else
 		fputs("No member has an earlier snapshot. collective restore also takes a dump, or "

@@ -23,20 +23,28 @@ struct deciding {
 
 /* ---- values ---- */
 
-/* Returns the object's own value in the form of struct undo_key, for secret_free(); NULL: it has none. */
+/* Returns a value of the object with this prefix in the form of struct undo_key, for secret_free(). */
+static char *comparable_value(const struct deciding *d, const char *prefix, const char *name,
+	const struct db_value *value)
+{
+	char *clear = NULL;
+
+	if (value->len && undo_is_secret(name)) {
+		CLEANUP(freep) char *key = xasprintf("%s%s", prefix, name);
+
+		clear = d->undo->env.unseal(key, value->text, d->undo->env.arg);
+	}
+	return clear ? clear : plan_raw_string(name, value);
+}
+
+/* Returns the object's own value in that form; NULL: it has none. */
 static char *present_value(const struct deciding *d, const char *name)
 {
 	struct db_value value;
-	char *clear = NULL;
 
 	if (!d->exists || !plan_own_value(d->db, d->object->node, d->number, name, &value))
 		return NULL;
-	if (value.len && undo_is_secret(name)) {
-		CLEANUP(freep) char *key = xasprintf("%s%s", d->prefix, name);
-
-		clear = d->undo->env.unseal(key, value.text, d->undo->env.arg);
-	}
-	return clear ? clear : plan_raw_string(name, &value);
+	return comparable_value(d, d->prefix, name, &value);
 }
 
 /* key: NULL if the command has not written the attribute. */
@@ -272,8 +280,12 @@ static char *effective_value(
 		uint32_t group;
 
 		if (db_group_find(d->db, i < list.n ? list.at[i] : DB_EVERYTHING, &group) &&
-			db_group_own(d->db, group, name, &value))
-			return plan_raw_string(name, &value);
+			db_group_own(d->db, group, name, &value)) {
+			CLEANUP(freep)
+			char *prefix = xasprintf(KEY_GROUPS "%s/", db_group_name(d->db, group));
+
+			return comparable_value(d, prefix, name, &value);
+		}
 	}
 	return xstrdup("");
 }
@@ -296,9 +308,12 @@ static void guard_node(struct deciding *d, const struct guard *guard)
 		return;
 	}
 	edit_add(d, name, own, undo_is_secret(name) ? "" : now);
-	plan_names_addf(&d->object->kept,
-		"%s from its groups %s, and is overridden (to inherit it: nodeattrib -c)", name,
-		guard->why);
+	/* The lock is the one attribute that nodeattrib refuses to clear. */
+	plan_names_addf(&d->object->kept, "%s from its groups %s, and is overridden (%s)", name,
+		guard->why,
+		text_eq(name, DEPLOYMENT_LOCK)
+			? "to lift it: confetty set /nodes/NODE/deployment/lock lock=unlocked"
+			: "to inherit it: nodeattrib -c");
 }
 
 static bool has_nodes(const struct deciding *d)

@@ -176,6 +176,22 @@ def test_no_node_is_armed_or_unlocked_or_gets_a_former_key(site):
     assert "group rack1: deployment.apiarmed would arm" in undo(site, rc=PARTIAL).err
 
 
+def test_only_a_token_that_is_not_empty_arms_through_a_group(site):
+    for token, status in (("", 0), ("token", PARTIAL)):
+        site.run(f"nodegroupattrib rack1 secret.selfapiarmtoken={token}")
+        site.run("noderemove n1")
+        undo(site, rc=status)
+        assert bool(site.stored("n1", "secret.selfapiarmtoken")) == bool(token)
+
+
+def test_the_lock_of_a_group_stays_until_it_is_lifted_as_advised(site):
+    site.run("nodegroupdefine storage deployment.lock=locked nodes=n1")
+    assert "set /nodes/NODE/deployment/lock lock=unlocked" in undo(site, rc=PARTIAL).err
+    assert site.stored("n1", "deployment.lock") == "locked"
+    ask(site.agents[0], "update", "/nodes/n1/deployment/lock", lock="unlocked")
+    assert site.stored("n1", "deployment.lock") == "unlocked"
+
+
 def test_of_commands_that_share_a_transaction_one_is_undone(site):
     nodes = [f"s{number}" for number in range(40)]
     site.run("nodedefine " + ",".join(nodes))
@@ -284,6 +300,8 @@ def test_a_compacted_revision_names_a_snapshot(new_site):
     refusal = undo(site, rc=1).err
     assert "etcd has compacted" in refusal and not site.stored("n1", "groups")
     assert int(re.search(r"-r(\d+)", made)[1]) <= int(re.search(r"before it is \S+-r(\d+)", refusal)[1]) < revision
+    advice = refusal.split("compare: collective ")[1].split()
+    assert "--keep-managers" in advice and "n1: created" in collective(first, *advice, rc=3).out
 
 
 def test_a_command_before_a_migration_is_refused(new_site):
