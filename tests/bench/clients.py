@@ -198,7 +198,8 @@ class Node:
     def request(self, path: str, body: str = "") -> None:
         try:
             self.run_apiclient(path, body)
-        except Failure:
+        except Failure as failure:
+            print(time.strftime("%T"), f"  a request of {self} has failed: {failure}", file=sys.stderr, flush=True)
             self.failed_requests += 1
             raise
 

@@ -52,6 +52,11 @@ struct question {
 	struct link_stream *stream;
 };
 
+static int64_t barrier_withheld_here(const struct barrier *b)
+{
+	return b->config.withheld ? b->config.withheld(b->config.arg) : 0;
+}
+
 /* ---- questions to other members ---- */
 
 static void question_on_answer(int rc, const char *why UNUSED, const struct buf *answer, void *arg)
@@ -164,7 +169,7 @@ static void detour_on_key(const struct store_kv *kv, void *arg)
 	struct barrier *b = arg;
 	CLEANUP(json_freep) json *record = NULL;
 	struct rounds_member *m;
-	int64_t revision;
+	int64_t revision, withheld;
 
 	if (json_parse(kv->value, kv->value_len, &record, NULL) < 0)
 		return;
@@ -173,6 +178,8 @@ static void detour_on_key(const struct store_kv *kv, void *arg)
 		if (text_eq(text_after(kv->key, KEY_BARRIER), m->name) &&
 			json_i64(record, "has", &revision, NULL) == 0 &&
 			revision < kv->mod_revision) {
+			if (json_i64(record, "withheld", &withheld, NULL) == 0)
+				b->withheld = MAX(b->withheld, MIN(withheld, revision));
 			m->whole = revision;
 			m->confirmed = MAX(m->confirmed, revision);
 			b->config.confirmed(m->name, revision, b->config.arg);
@@ -201,6 +208,7 @@ static void detour_write(struct barrier *b, int64_t applied)
 	/* a confluent that stays a little behind the questions still confirms the earlier ones */
 	b->answered = MAX(b->answered, MIN(applied, b->heard));
 	json_set_i64(record, "has", b->answered);
+	json_set_i64(record, "withheld", MIN(barrier_withheld_here(b), b->answered));
 	if ((b->heard || json_first(asks)) && json_print(record, &text) == 0)
 		publish_set(b->key, text.data, false);
 }
@@ -330,11 +338,6 @@ struct barrier_wait *barrier_wait_for_node(struct barrier *barrier, int64_t revi
 void barrier_mark_report(struct barrier_wait *wait)
 {
 	wait->report = true;
-}
-
-static int64_t barrier_withheld_here(const struct barrier *b)
-{
-	return b->config.withheld ? b->config.withheld(b->config.arg) : 0;
 }
 
 bool barrier_withholds(const struct barrier *barrier, int64_t revision)
