@@ -7,8 +7,10 @@
 
 import contextlib
 import pathlib
+import signal
 import time
 
+from .agent import AGENT
 from .confluent import CONFLUENT
 from .following import DEADLINE
 from .networks import Namespaces
@@ -81,7 +83,9 @@ def killed(name, server):
 def terminated(name, server):
     """The same with SIGTERM."""
     status = server.process(name).term(DEADLINE)
-    assert status == 0, f"the {name} of {server} has ended with status {status}"
+    # The agents of former releases crash if they are stopped while a write waits for etcd.
+    is_known = name == "agent" and server.helper_program != AGENT and status == -signal.SIGSEGV
+    assert status == 0 or is_known, f"the {name} of {server} has ended with status {status}"
     yield
     server.start(name)
 
