@@ -1,17 +1,13 @@
-/*
- * Python's configparser reads the file: names of options ignore case and end with '=' or ':', a name may occur only
- * once in a section, and a line that is indented deeper than an option continues its value.
- */
 #include "config.h"
 #include "cli/enable/hardware_settings.h"
 
 #include <stdint.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "wire/service_cfg.h"
 
 #define SECTION	 "[socket]"
 #define BEGIN	 "# Set by 'collective hardware enable', until 'collective hardware disable':"
@@ -19,41 +15,19 @@
 #define REPLACED "#collective# "
 #define BLANKS	 " \t"
 
-static size_t settings_line_len(const char *line)
+/* The next line that is neither empty nor a comment; "" if there is none. */
+static const char *settings_next(struct service_line line)
 {
-	size_t len = strcspn(line, "\n");
-
-	return line[len] ? len + 1 : len;
+	while (service_line_next(&line) && line.kind == SERVICE_COMMENT)
+		continue;
+	return line.text;
 }
 
-static const char *settings_content(const char *line)
+/* Confluent refuses a section that has an option twice. */
+static bool settings_is_replaced(const struct service_line *line)
 {
-	return line + strspn(line, BLANKS);
-}
-
-static bool settings_is_comment(const char *line)
-{
-	return strchr("#;\r\n", *settings_content(line)) != NULL;
-}
-
-/* The first line from here on that is neither empty nor a comment; "" if there is none. */
-static const char *settings_next(const char *line)
-{
-	while (*line && settings_is_comment(line))
-		line += settings_line_len(line);
-	return line;
-}
-
-static bool settings_is_replaced(const char *content)
-{
-	size_t len = strlen("bindhost");
-	const char *rest;
-
-	if (strncasecmp(content, "bindhost", len) != 0 &&
-		strncasecmp(content, "bindport", len) != 0)
-		return false;
-	rest = settings_content(content + len);
-	return *rest == '=' || *rest == ':';
+	return service_line_sets(line, SECTION, "bindhost") ||
+	       service_line_sets(line, SECTION, "bindport");
 }
 
 /* Neither text can exceed the limit of the buffer. */
@@ -81,25 +55,15 @@ char *hardware_settings_apply(const char *text, int port)
 	CLEANUP(freep) char *plain = hardware_settings_undo(text);
 	const char *eol = strstr(plain, "\r\n") ? "\r\n" : "\n";
 	struct buf b = BUF_INIT(SIZE_MAX / 2);
-	bool inside = false, found = false, replaced = false;
-	size_t option_indent = SIZE_MAX;
+	struct service_line line = {.text = plain};
+	bool found = false;
 
-	for (const char *line = plain; *line; line += settings_line_len(line)) {
-		const char *content = settings_content(line);
-		size_t indent = (size_t)(content - line), len = settings_line_len(line);
-		bool comment = settings_is_comment(line), header = false;
-
-		if (!comment && indent <= option_indent) {
-			header = *content == '[';
-			inside = header ? text_starts(content, SECTION) : inside;
-			replaced = inside && settings_is_replaced(content);
-			option_indent = header ? SIZE_MAX : indent;
-		}
-		if (replaced && !comment)
+	while (service_line_next(&line)) {
+		if (settings_is_replaced(&line))
 			settings_add(&b, REPLACED, strlen(REPLACED));
-		settings_add(&b, line, len);
-		if (header && inside && !found) {
-			settings_add_block(&b, settings_next(line + len), port, false, eol);
+		settings_add(&b, line.text, line.len);
+		if (line.kind == SERVICE_HEADER && text_starts(line.content, SECTION) && !found) {
+			settings_add_block(&b, settings_next(line), port, false, eol);
 			found = true;
 		}
 	}
@@ -111,25 +75,24 @@ char *hardware_settings_apply(const char *text, int port)
 char *hardware_settings_undo(const char *text)
 {
 	CLEANUP(buf_done) struct buf b = BUF_INIT(SIZE_MAX / 2);
-	const char *header = NULL;
+	struct service_line line = {.text = text}, header = {0};
 	bool inside = false;
 
-	for (const char *line = text; *line; line += settings_line_len(line)) {
-		const char *content = settings_content(line), *former = text_after(line, REPLACED);
+	while (service_line_next(&line)) {
+		const size_t mark = text_starts(line.text, REPLACED) ? strlen(REPLACED) : 0;
 
-		if (text_starts(line, BEGIN) || text_starts(line, END)) {
-			inside = text_starts(line, BEGIN);
-		} else if (inside && text_starts(line, SECTION)) {
+		if (text_starts(line.text, BEGIN) || text_starts(line.text, END)) {
+			inside = text_starts(line.text, BEGIN);
+		} else if (inside && text_starts(line.text, SECTION)) {
 			header = line;
-		} else if (!inside || !settings_is_replaced(content)) {
-			/* options that were added to the section since need its header */
-			if (header && !settings_is_comment(line)) {
-				settings_add(&b, header,
-					*content == '[' ? 0 : settings_line_len(header));
-				header = NULL;
+		} else if (!inside || !settings_is_replaced(&line)) {
+			/* Options that were added to the section since need its header. */
+			if (header.text && line.kind != SERVICE_COMMENT) {
+				settings_add(
+					&b, header.text, *line.content == '[' ? 0 : header.len);
+				header.text = NULL;
 			}
-			settings_add(&b, former ? former : line,
-				settings_line_len(former ? former : line));
+			settings_add(&b, line.text + mark, line.len - mark);
 		}
 	}
 	return xstrdup(buf_cstr(&b));

@@ -1,0 +1,38 @@
+/*
+ * Parses confluent's service.cfg as Python's configparser does: names of options ignore case and end with '=' or ':', a line
+ * that is indented deeper than an option continues its value, and [DEFAULT] has what a section lacks.
+ */
+#ifndef WIRE_SERVICE_CFG_H
+#define WIRE_SERVICE_CFG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/err.h"
+
+#define SERVICE_CFG "service.cfg"
+
+enum service_line_kind { SERVICE_COMMENT, SERVICE_HEADER, SERVICE_OPTION, SERVICE_CONTINUATION };
+
+/* A cursor. It begins zeroed, with the whole file as `text`. */
+struct service_line {
+	const char *text;
+	size_t len;	     /* with the end of the line */
+	const char *content; /* behind the indentation */
+	enum service_line_kind kind;
+	const char *header,
+		*option; /* the content of the lines that this one belongs to; NULL: none */
+	size_t option_indent;
+};
+
+/* Moves to the next line. False: there is none. An empty line counts as a comment. */
+bool service_line_next(struct service_line *line);
+/* True: the line is a part of this option. header: such as "[socket]". */
+bool service_line_sets(const struct service_line *line, const char *header, const char *option);
+
+/* Reads an option from the file in confluent's folder, with a blank between the lines of its value. The caller frees *ret,
+ * which is NULL if the file or the option is missing. */
+int service_cfg_read(const char *folder, const char *header, const char *option, char **ret,
+	struct err *err) MUST_CHECK;
+
+#endif
