@@ -297,8 +297,8 @@ static void database_on_refuse(void *arg)
 	}
 }
 
-/* Notes in the plan which new managers are no members: more often a mistake than a member that is to join later. */
-static void database_check_members(const struct database *d, struct plan *plan)
+/* A new manager that is no member is more often a mistake than a member that is to join later. */
+static void database_note_mistakes(const struct database *d, struct plan *plan)
 {
 	struct member *member = d->member;
 	const struct roster_member *members[ROSTER_MAX];
@@ -313,6 +313,7 @@ static void database_check_members(const struct database *d, struct plan *plan)
 		names[i] = members[i]->name;
 	if (n > 0)
 		plan_check_members(plan, db, names, n);
+	plan_check_expressions(plan, db);
 }
 
 static bool database_same_secret(
@@ -338,7 +339,7 @@ static struct api_write *database_write(
 	write->arg = done_arg;
 	list_add_tail(&d->writes, &write->link);
 	if (d->writer) {
-		database_check_members(d, plan);
+		database_note_mistakes(d, plan);
 		plan_compare_secrets(plan, database_same_secret, d);
 		write->job = writer_submit(d->writer, plan, database_on_written, write);
 	} else {

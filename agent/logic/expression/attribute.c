@@ -184,6 +184,18 @@ char *attribute_hidden_meant(const char *name)
 	return meant;
 }
 
+const struct attribute *attribute_referred(const char *name, struct err *err)
+{
+	const struct attribute *row = attribute_find(attribute_unalias(name));
+	char shown[TEXT_PRINTABLE_MAX];
+
+	if (row && row->on_node)
+		return row;
+	err_set(err, -ENOENT, "%s is not a valid attribute name",
+		text_printable(name, strlen(name), shown));
+	return NULL;
+}
+
 const struct attribute *attribute_at(size_t i)
 {
 	return i < ARRAY_SIZE(attributes) ? &attributes[i] : NULL;

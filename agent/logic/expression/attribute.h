@@ -56,6 +56,8 @@ struct attribute {
 const struct attribute *attribute_find(const char *name);
 /* The name for an alias (hardwaremanagement.manager for bmc), or the name itself. */
 const char *attribute_unalias(const char *name);
+/* The attribute that an expression means by this name or alias. NULL, with upstream's text: there is none. */
+const struct attribute *attribute_referred(const char *name, struct err *err);
 /* The i-th row, in code point order of names; NULL behind the last. */
 const struct attribute *attribute_at(size_t i);
 /* " (did you mean location.u?)" for a mistyped name, or "" if no name is similar. Returns hint. */

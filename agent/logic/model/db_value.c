@@ -85,14 +85,12 @@ static int db_evaluate_on_attribute(
 {
 	struct evaluation *e = arg;
 	const char *full = attribute_unalias(written);
-	const struct attribute *row = attribute_find(full);
+	const struct attribute *row = attribute_referred(written, err);
 	const struct db_name *name;
 	struct db_value value;
-	char shown[TEXT_PRINTABLE_MAX];
 
-	if (!row || !row->on_node)
-		return err_set(err, -ENOENT, "%s is not a valid attribute name",
-			text_printable(written, strlen(written), shown));
+	if (!row)
+		return -ENOENT;
 	name = row->kind == ATTRIBUTE_LIST ? NULL : db_name_find(e->db, full);
 	if (!name || !db_value_of(e->db, e->node, name, &value))
 		return 0;

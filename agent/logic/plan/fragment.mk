@@ -9,6 +9,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_change.c \
 	%D%/plan_claim.c \
 	%D%/plan_effect.c %D%/plan_effect.h \
+	%D%/plan_expressions.c \
 	%D%/plan_group.c \
 	%D%/plan_node_groups.c \
 	%D%/plan_copy.c \

@@ -273,6 +273,8 @@ size_t plan_notes(const struct plan *plan, const char *const **ret);
  * names of all members of the collective. */
 void plan_check_members(
 	struct plan *plan, const struct db *db, const char *const *members, size_t n);
+/* Adds notes about expressions in the request that will have no value. */
+void plan_check_expressions(struct plan *plan, const struct db *db);
 /* The full names of the attributes that the request changes, sorted; *ret and each name are new.
  * Patterns stand for the attributes that they matched when the plan was made. */
 size_t plan_changed_names(const struct plan *plan, char ***ret);
