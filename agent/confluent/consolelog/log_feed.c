@@ -14,7 +14,7 @@
 #define JOBS_MAX 64
 
 struct job {
-	char *logs;
+	struct log_folder folder;
 	struct log_query query;
 	int out;
 };
@@ -38,9 +38,9 @@ static atomic_uint jobs;
 
 static int job_run(void *data, struct err *err UNUSED)
 {
-	const struct job *job = data;
+	struct job *job = data;
 
-	log_read(job->logs, &job->query, job->out);
+	log_read(&job->folder, &job->query, job->out);
 	return 0;
 }
 
@@ -49,7 +49,7 @@ static void job_free(void *data)
 	struct job *job = data;
 
 	close(job->out);
-	free(job->logs);
+	log_folder_done(&job->folder);
 	free(job);
 	jobs--;
 }
@@ -89,8 +89,7 @@ int log_feed_new(struct log_feed **ret, const struct runtime *rt, const struct l
 		return rc;
 	}
 	job = xmalloc(sizeof(*job));
-	*job = (struct job){
-		.logs = xstrdup(rt->conf->hardware.logs), .query = *query, .out = ends[1]};
+	*job = (struct job){.folder = log_folder_of(rt->conf), .query = *query, .out = ends[1]};
 	jobs++;
 	worker_submit_last(worker, job_run, job, job_free);
 	feed = xmalloc(sizeof(*feed));

@@ -37,7 +37,13 @@
 #define FUTURE_SECONDS 86400
 
 enum { TYPE_CONSOLE = 2, TYPE_EVENT = 3 };
-enum { EVENT_ATTACH = 2, EVENT_DETACH = 3, EVENT_ROTATION = 7 };
+enum {
+	EVENT_ATTACH = 2,
+	EVENT_DETACH = 3,
+	EVENT_DISCONNECT = 4,
+	EVENT_CONNECT = 5,
+	EVENT_ROTATION = 7
+};
 
 struct record {
 	int type, event;
@@ -544,6 +550,7 @@ static int reader_run(struct reader *r, const char *logs, struct err *err)
 
 	if (rc < 0)
 		return err_wrap(err, rc, "hardware.logs is not safe for root");
+	r->path = file_join(logs, "consoles");
 	rc = reader_open_folder(r);
 	/* This member has never logged a console. */
 	if (rc == -ENOENT)
@@ -561,20 +568,19 @@ static int reader_run(struct reader *r, const char *logs, struct err *err)
 	return 0;
 }
 
-void log_read(const char *logs, const struct log_query *query, int out)
+void log_read(struct log_folder *folder, const struct log_query *query, int out)
 {
 	struct reader *r = xcalloc(1, sizeof(*r));
 	struct err err = {""};
 
 	r->query = query;
 	r->begun = time(NULL);
-	r->path = file_join(logs, "consoles");
 	r->out = out;
 	r->index = r->text = -1;
 	r->lines.emit = reader_on_line;
 	r->lines.arg = r;
 	buf_init(&r->pending, OUT_BYTES);
-	if (reader_run(r, logs, &err) < 0)
+	if (log_folder_resolve(folder, &err) < 0 || reader_run(r, folder->path, &err) < 0)
 		reader_warn(r, &err);
 	reader_send(r, LOG_MESSAGE_END, 0, "");
 	reader_flush(r);
@@ -584,4 +590,50 @@ void log_read(const char *logs, const struct log_query *query, int out)
 	free(r->logs.at);
 	free(r->path);
 	free(r);
+}
+
+/* ---- the state of a console ---- */
+
+static enum log_console reader_console(struct reader *r, int64_t started)
+{
+	struct stat st = {0};
+	struct record record;
+	const int rc = reader_open_file(r, INDEX, "", &r->index, &st, NULL);
+	const off_t begin = MAX(st.st_size - (off_t)sizeof(r->block), 0);
+	ssize_t end;
+
+	if (rc < 0)
+		return rc == -ENOENT ? LOG_CONSOLE_NO_RECORD : LOG_CONSOLE_UNKNOWN;
+	end = pread(r->index, r->block, (size_t)(st.st_size - begin), begin);
+	for (; end >= RECORD_BYTES; end -= RECORD_BYTES) {
+		if (!record_parse(r->block + end - RECORD_BYTES, &record))
+			break;
+		/* A confluent that is killed logs no disconnection. */
+		if (record.at < started || record.event == EVENT_DISCONNECT)
+			return LOG_CONSOLE_DOWN;
+		if (record.type == TYPE_CONSOLE || record.event == EVENT_CONNECT)
+			return LOG_CONSOLE_CONNECTED;
+	}
+	return begin == 0 && end == 0 ? LOG_CONSOLE_NO_RECORD : LOG_CONSOLE_UNKNOWN;
+}
+
+void log_read_consoles(
+	const char *logs, int64_t started, char *const *nodes, size_t n, enum log_console *ret)
+{
+	CLEANUP(freep) struct reader *r = xcalloc(1, sizeof(*r));
+	CLEANUP(freep) char *path = file_join(logs, "consoles");
+	struct log_query query = {0};
+
+	r->query = &query;
+	r->path = path;
+	r->index = -1;
+	if (conf_check_owner(CONF_HARDWARE_LOGS, logs, NULL) == 0)
+		reader_open_folder(r);
+	for (size_t i = 0; i < n; i++) {
+		snprintf(query.node, sizeof(query.node), "%s", nodes[i]);
+		ret[i] = r->folder ? reader_console(r, started) : LOG_CONSOLE_UNKNOWN;
+	}
+	closep(&r->index);
+	if (r->folder)
+		closedir(r->folder);
 }

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/name.h"
+#include "consolelog/log_folder.h"
 #include "consolelog/log_lines.h"
 #include "wire/json.h"
 
@@ -35,7 +36,18 @@ struct log_query {
 int log_query_parse(const json *object, struct log_query *ret, struct err *err) MUST_CHECK;
 void log_query_write(const struct log_query *query, json *object);
 
-/* Writes the messages to `out`. Blocks until all are written, or a write fails. logs: confluent's folder of logs. */
-void log_read(const char *logs, const struct log_query *query, int out);
+/* Writes the messages to `out`. Blocks until all are written, or a write fails. */
+void log_read(struct log_folder *folder, const struct log_query *query, int out);
+
+/* Confluent has no request for the state of a console, and a session would make it connect. But it logs each change. */
+enum log_console {
+	LOG_CONSOLE_UNKNOWN,
+	LOG_CONSOLE_NO_RECORD, /* it was never connected, or its log was removed */
+	LOG_CONSOLE_DOWN,
+	LOG_CONSOLE_CONNECTED,
+};
+/* Reads the end of each node's log; it may block. started: when confluent did, in seconds since 1970. */
+void log_read_consoles(
+	const char *logs, int64_t started, char *const *nodes, size_t n, enum log_console *ret);
 
 #endif

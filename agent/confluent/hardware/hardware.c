@@ -13,6 +13,7 @@
 #include "guard/client.h"
 #include "hardware/feed.h"
 #include "hardware/outage_watch.h"
+#include "hardware/outcome_watch.h"
 #include "hardware/relay.h"
 #include "hardware/serve.h"
 #include "hardware/setup.h"
@@ -34,6 +35,7 @@ struct hardware {
 	struct relay *relay;
 	struct supply supply;
 	struct outage_watch *outage;
+	struct outcome_watch *outcomes;
 	/* Deriving the keys takes four times as long as opening a secret, so they are kept for a turn of the loop. */
 	struct keyset *keys;
 	struct loop_defer *drop_keys;
@@ -277,13 +279,23 @@ bool hardware_is_set_up(const struct hardware *hardware)
 	return hardware->set_up;
 }
 
+/* Why a program that runs and has its nodes is of no use; NULL: there is no such reason. */
+static const char *hardware_impairment(const struct hardware *hardware)
+{
+	const char *refusal = program_refusal(hardware->program);
+
+	return refusal ? refusal : hardware_outcomes(hardware)->logs_error;
+}
+
 const char *hardware_error(const struct hardware *hardware)
 {
 	const char *error = hardware->supply.trouble(hardware->supply.self);
 
 	if (!hardware->set_up)
 		return NULL;
-	return error ? error : program_error(hardware->program);
+	if (!error)
+		error = program_error(hardware->program);
+	return error ? error : hardware_impairment(hardware);
 }
 
 const char *hardware_version(const struct hardware *hardware)
@@ -314,27 +326,30 @@ static const char *hardware_on_no_leader(void *arg)
 	return hardware->supply.trouble(hardware->supply.self);
 }
 
-static bool hardware_on_inspect(const char **ret_error, bool *ret_starting, void *arg)
+static struct outage_inspection hardware_on_inspect(void *arg)
 {
 	struct hardware *hardware = arg;
 	const char *trouble = hardware->supply.trouble(hardware->supply.self);
+	struct outage_inspection found = {.failing = hardware_outcomes(hardware)->nodes.failing};
 
 	/* else a confluent that follows again could be ended for the error of a probe from before */
 	if (hardware->troubled && !trouble && hardware->config.supply_new)
 		program_probe_now(hardware->program);
 	hardware->troubled = trouble != NULL;
-	*ret_starting =
+	found.starting =
 		hardware->supply.starting && hardware->supply.starting(hardware->supply.self);
 	/* the bridge knows more than the last probe */
-	*ret_error =
+	found.error =
 		trouble && hardware->config.supply_new ? trouble : program_error(hardware->program);
-	if (*ret_error)
-		return hardware->set_up;
-	if (!hardware->set_up)
-		setup_remember(hardware->config.rt->conf, hardware->config.rt->disk);
-	hardware->set_up = true;
-	*ret_error = trouble;
-	return true;
+	if (!found.error) {
+		if (!hardware->set_up)
+			setup_remember(hardware->config.rt->conf, hardware->config.rt->disk);
+		hardware->set_up = true;
+		found.error = trouble ? trouble : hardware_impairment(hardware);
+		found.impaired = found.error && !trouble;
+	}
+	found.set_up = hardware->set_up;
+	return found;
 }
 
 static void hardware_on_suspend(bool suspended, void *arg)
@@ -363,6 +378,42 @@ static void hardware_watch_outages(struct hardware *hardware)
 	hardware_on_is_set_up(hardware);
 }
 
+/* ---- outcomes ---- */
+
+const struct outcome_report *hardware_outcomes(const struct hardware *hardware)
+{
+	return outcome_watch_report(hardware->outcomes);
+}
+
+static void hardware_on_answered(const char *path, const struct frame *frame, void *arg)
+{
+	const struct hardware *hardware = arg;
+
+	/* These errors say nothing about BMCs, and would outlast the outage. */
+	if (!hardware_error(hardware))
+		outcome_watch_answer(hardware->outcomes, path, frame);
+}
+
+static bool hardware_on_has_consoles(void *arg)
+{
+	const struct hardware *hardware = arg;
+
+	return !hardware->closed && !hardware->suspended && !hardware_error(hardware) &&
+	       !guard_trouble(hardware->config.guard_client);
+}
+
+static void hardware_watch_outcomes(struct hardware *hardware)
+{
+	hardware->outcomes = outcome_watch_new(&(struct outcome_watch_config){
+		.rt = hardware->config.rt,
+		.database = hardware->config.database,
+		.follows = hardware_is_followed(hardware),
+		.has_consoles = hardware_on_has_consoles,
+		.changed = hardware_on_troubled,
+		.arg = hardware,
+	});
+}
+
 /* ---- life ---- */
 
 struct hardware *hardware_new(const struct hardware_config *config)
@@ -386,6 +437,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		.wait_borrowed = hardware_on_wait_borrowed,
 		.check_borrowing = hardware_on_check_borrowing,
 		.console = hardware_on_console,
+		.answered = hardware_on_answered,
 		.arg = hardware,
 		.unit = config->rt->conf->hardware.unit,
 		.follows = config->supply_new != NULL,
@@ -398,6 +450,7 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		config->rt->conf->paths.state_dir);
 	hardware_backend_env(hardware, &relay.backend);
 	hardware->relay = relay_new(&relay);
+	hardware_watch_outcomes(hardware);
 	hardware_watch_outages(hardware);
 	program_observe(hardware->program, &observer);
 	hardware_start_supply(hardware);
@@ -413,6 +466,7 @@ void hardware_free(struct hardware *hardware)
 	hardware->supply.free(hardware->supply.self);
 	program_free(hardware->program);
 	outage_watch_free(hardware->outage);
+	outcome_watch_free(hardware->outcomes);
 	loop_defer_free(hardware->drop_keys);
 	keyset_free(hardware->keys);
 	free(hardware);

@@ -22,6 +22,7 @@ struct hardware;
 struct link_stream;
 struct member;
 struct orders;
+struct outcome_report;
 struct relay_totals;
 struct sm_info;
 
@@ -44,6 +45,7 @@ struct hardware *hardware_new(const struct hardware_config *config);
 void hardware_free(struct hardware *hardware);
 const struct api_hardware *hardware_api(const struct hardware *hardware);
 const struct relay_totals *hardware_relay_totals(const struct hardware *hardware);
+const struct outcome_report *hardware_outcomes(const struct hardware *hardware);
 /* Fills in what is needed to connect to the program of any member (hardware/backend.h). */
 void hardware_backend_env(const struct hardware *hardware, struct backend_env *ret);
 /* True: the program is a confluent that follows this agent. False: it is fed. */

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "core/outage.h"
+#include "core/roster.h"
 #include "etcd/txn.h"
 #include "guard/client.h"
 #include "io/clock.h"
@@ -29,6 +30,7 @@ struct outage_watch {
 	struct outage outage;
 	char reason[REASON_MAX]; /* the last error of the program */
 	bool no_program;	 /* there is none here, and another member has an outage */
+	bool failing;		 /* most of its nodes are, and it has no outage */
 	bool resumed;		 /* the key of an earlier run was looked for */
 	bool stopped;
 	struct loop_defer *work;
@@ -48,6 +50,21 @@ static bool outage_watch_sees_other(const struct outage_watch *watch)
 
 	list_foreach (order, orders_outages(watch->config.orders), link) {
 		if (!order->no_program && order != outage_watch_key(watch))
+			return true;
+	}
+	return false;
+}
+
+static bool outage_watch_sees_sound_member(const struct outage_watch *watch)
+{
+	const struct outage_watch_config *config = &watch->config;
+	const struct roster_member *members[ROSTER_MAX];
+	const unsigned n = roster_list(
+		member_roster(config->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
+
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		if (!text_eq(members[i]->name, member_name(config->member)) &&
+			!orders_outage_key(config->orders, members[i]->name))
 			return true;
 	}
 	return false;
@@ -81,7 +98,8 @@ static void outage_watch_on_written(const struct etcd_result *result, void *arg)
 static void outage_watch_write(struct outage_watch *watch, const struct order *known, usec_t now)
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
-	static const struct order none = {.no_program = true};
+	const struct order none = {.no_program = true, .failing = watch->failing};
+	const bool avoided = watch->no_program || watch->failing;
 	struct member *member = watch->config.member;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	CLEANUP(freep)
@@ -95,31 +113,39 @@ static void outage_watch_write(struct outage_watch *watch, const struct order *k
 	};
 
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, known ? known->mod_revision : 0);
-	if (watch->outage.level == OUTAGE_NONE && !watch->no_program) {
+	if (watch->outage.level == OUTAGE_NONE && !avoided) {
 		etcd_txn_delete(txn, ETCD_THEN, key);
 	} else {
 		snprintf(order.reason, sizeof(order.reason), "%s", watch->reason);
-		value = order_encode(watch->no_program ? &none : &order);
+		value = order_encode(avoided ? &none : &order);
 		etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), fence.lease);
 	}
 	watch->call =
 		etcd_commit(member_etcd(member), txn, &options, outage_watch_on_written, watch);
 }
 
+static bool outage_watch_is_published(const struct outage_watch *watch)
+{
+	const struct orders *orders = watch->config.orders;
+	const char *name = member_name(watch->config.member);
+	const struct order *known = outage_watch_key(watch);
+
+	return outage_level_of(known) == watch->outage.level &&
+	       (!known || known->starting == watch->outage.starting) &&
+	       (orders_no_program(orders, name) != NULL) == watch->no_program &&
+	       orders_is_failing(orders, name) == watch->failing;
+}
+
 /* Returns when to call it again. */
 static usec_t outage_watch_publish(struct outage_watch *watch, usec_t now)
 {
-	const struct order *known = outage_watch_key(watch);
-	const struct order *none =
-		orders_no_program(watch->config.orders, member_name(watch->config.member));
-	const struct order *key = known ? known : none;
+	const struct order *key =
+		orders_outage_key(watch->config.orders, member_name(watch->config.member));
 	struct coord_fence fence;
 
 	member_fence(watch->config.member, &fence);
 	if (watch->call || ((!key || !fence.may_write || key->lease == fence.lease) &&
-				   outage_level_of(known) == watch->outage.level &&
-				   (!known || known->starting == watch->outage.starting) &&
-				   (none != NULL) == watch->no_program))
+				   outage_watch_is_published(watch)))
 		return USEC_NEVER;
 	if (now < watch->next_write)
 		return watch->next_write;
@@ -174,15 +200,15 @@ static void outage_watch_on_work(void *arg)
 	const struct outage_watch_config *config = &watch->config;
 	const struct outage before = watch->outage;
 	const usec_t now = loop_now(config->rt->loop);
-	const char *error = NULL;
-	bool starting = false;
-	const bool set_up = config->inspect(&error, &starting, config->arg);
+	const struct outage_inspection found = config->inspect(config->arg);
+	/* If a shared log disk is full, closing the consoles of all members would only add to the damage. */
+	const bool stays = found.impaired && !outage_watch_sees_sound_member(watch);
 	const struct outage_facts facts = {
-		.set_up = set_up,
-		.works = !error,
-		.starting = starting,
+		.set_up = found.set_up,
+		.works = !found.error,
+		.starting = found.starting,
 		.consoles_ended = guard_has_ended(config->guard),
-		.paused = orders_pause(config->orders) != NULL,
+		.paused = orders_pause(config->orders) || stays,
 		.delay = config->rt->conf->hardware.delay,
 	};
 	struct coord_fence fence;
@@ -195,10 +221,11 @@ static void outage_watch_on_work(void *arg)
 	if (current && !watch->resumed)
 		outage_watch_resume(watch, now);
 	/* what follows from the kill is not the cause */
-	if (error && !before.kill)
-		outage_watch_set_reason(watch, error);
+	if (found.error && !before.kill)
+		outage_watch_set_reason(watch, found.error);
 	outage_decide(&watch->outage, &facts, now);
-	watch->no_program = !set_up && outage_watch_sees_other(watch);
+	watch->no_program = !found.set_up && outage_watch_sees_other(watch);
+	watch->failing = found.set_up && found.failing && watch->outage.level == OUTAGE_NONE;
 	outage_watch_log(watch, &before, now);
 	if (watch->outage.suspended != before.suspended)
 		config->suspend(watch->outage.suspended, config->arg);

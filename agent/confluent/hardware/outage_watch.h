@@ -15,14 +15,20 @@ struct member;
 struct orders;
 struct outage_watch;
 
+struct outage_inspection {
+	bool set_up;	   /* this server is meant to have a program */
+	const char *error; /* NULL: it works */
+	bool starting;	   /* see struct outage_facts */
+	bool impaired;	   /* in spite of the error it runs, and its consoles can be used */
+	bool failing;	   /* most of its nodes are (hardware/outcomes.h) */
+};
+
 struct outage_watch_config {
 	const struct runtime *rt;
 	struct member *member;
 	const struct orders *orders;
 	struct guard_client *guard;
-	/* Whether this server is meant to have a program. *ret_error: why that does not work; NULL: it does.
-	 * *ret_starting: that error is normal at this time. */
-	bool (*inspect)(const char **ret_error, bool *ret_starting, void *arg);
+	struct outage_inspection (*inspect)(void *arg);
 	/* The program must have no consoles, or may have them again. */
 	void (*suspend)(bool suspended, void *arg);
 	void *arg;

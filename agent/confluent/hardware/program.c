@@ -52,7 +52,9 @@ struct program {
 	usec_t missed;	 /* since when it is missing; USEC_NEVER: it is not */
 	bool loading;	 /* see program_set_loading() */
 	struct program_observer observer;
-	struct err error; /* see program_error() */
+	struct err error;    /* see program_error() */
+	struct err refusal;  /* see program_refusal() */
+	bool probed_version; /* the probe goes on with a node */
 	char version[TEXT_PRINTABLE_MAX];
 };
 
@@ -67,6 +69,7 @@ struct program_conn {
 	struct worker_job *job; /* is connecting as the user; NULL: none */
 	struct list early;
 	size_t early_bytes;
+	char *path;		  /* of the client's last request; NULL: there was none */
 	char *held;		  /* the path of the request that is held back; NULL: none is */
 	struct loop_timer *hold;  /* until when */
 	struct loop_timer *timer; /* tries to connect again, or reports the failure */
@@ -85,7 +88,8 @@ struct program_conn {
 /* The longest frame, and room for others beside it. */
 #define QUEUE_MAX (2 * (FRAME_HEADER + (size_t)FRAME_BODY_MAX))
 
-#define ENDED "the program for hardware has ended the connection"
+#define ENDED	  "the program for hardware has ended the connection"
+#define NO_LEADER "Collective does not have quorum"
 
 /* A frame that waits for the connection to be open. */
 struct program_early {
@@ -456,16 +460,50 @@ void program_observe(struct program *program, const struct program_observer *obs
 		loop_timer_after(program->timer, 0);
 }
 
+const char *program_refusal(const struct program *program)
+{
+	return *program->refusal.text ? program->refusal.text : NULL;
+}
+
+/* The node does not exist, so a sound confluent answers 404. The bridge reports a lack of quorum. */
+static void program_note_refusal(struct program *program, const json *answer)
+{
+	const char *error = json_text(json_get(answer, "error"));
+	int64_t code = 0;
+	const bool refuses = error && json_i64(answer, "errorcode", &code, NULL) == 0 &&
+			     code >= 500 && !strstr(error, NO_LEADER);
+
+	if (!refuses && !program_refusal(program))
+		return;
+	if (refuses)
+		err_set(&program->refusal, 0, "confluent answers \"%.200s\"", error);
+	else
+		program->refusal = (struct err){""};
+	program->observer.changed(program->observer.arg);
+}
+
+/* After its log disk was full, confluent 3 still answers for its version, but for no node. */
 static void program_on_probe_frame(const struct frame *frame, void *arg)
 {
+	static const char node[] =
+		"{\"operation\":\"retrieve\",\"path\":\"/nodes/no such node/health/\"}";
 	struct program *program = arg;
 	CLEANUP(json_freep) json *answer = NULL;
 	const char *version;
 
-	if (frame->type == FRAME_JSON && frame->len <= ERR_TEXT_MAX &&
-		json_parse(frame->body, frame->len, &answer, NULL) == 0 &&
-		json_str(answer, "version/value", &version, NULL) == 0)
+	if (frame->type == FRAME_JSON && frame->len <= 4 * ERR_TEXT_MAX)
+		(void)!json_parse(frame->body, frame->len, &answer, NULL);
+	if (program->probed_version && json_get(answer, "_requestdone"))
+		return;
+	if (program->probed_version) {
+		program_note_refusal(program, answer);
+	} else if (answer && json_str(answer, "version/value", &version, NULL) == 0) {
 		text_printable(version, strlen(version), program->version);
+		program->probed_version = true;
+		if (program->observer.follows && program_conn_send(program->probe, FRAME_JSON, node,
+							 strlen(node), NULL) == 0)
+			return;
+	}
 	program_conn_free(TAKE(program->probe));
 }
 
@@ -526,6 +564,7 @@ static void program_probe(struct program *program)
 	static const struct program_ops ops = {
 		.frame = program_on_probe_frame, .closed = program_on_probe_closed};
 
+	program->probed_version = false;
 	program->probe = program_conn_make(program, &ops, program);
 	/* It needs no nodes, and program_release() would not find it. */
 	program->probe->client.feeds = true;
@@ -763,11 +802,11 @@ static int program_conn_greeted(struct program_conn *c, const struct frame *fram
 /* The reason to give instead of this frame; NULL: the frame is right. */
 static const char *program_conn_true_error(const struct program_conn *c, const struct frame *frame)
 {
-	static const char text[] = "Collective does not have quorum";
 	const struct program_observer *observer = &c->program->observer;
 
 	if (!observer->no_leader || c->client.feeds || frame->type != FRAME_JSON ||
-		frame->len > ERR_TEXT_MAX || !memmem(frame->body, frame->len, text, strlen(text)))
+		frame->len > ERR_TEXT_MAX ||
+		!memmem(frame->body, frame->len, NO_LEADER, strlen(NO_LEADER)))
 		return NULL;
 	return observer->no_leader(observer->arg);
 }
@@ -794,6 +833,8 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 		program_conn_fail(c, -EHOSTDOWN, why);
 		return false;
 	}
+	if (c->path && c->program->observer.answered)
+		c->program->observer.answered(c->path, frame, c->program->observer.arg);
 	program_session_answered(c, frame);
 	return program_session_hides(c, frame) || program_conn_pass(c, frame);
 }
@@ -930,6 +971,7 @@ void program_conn_free(struct program_conn *c)
 	loop_timer_free(c->timer);
 	loop_timer_free(c->hold);
 	free(c->held);
+	free(c->path);
 	program_session_free(c->session);
 	stream_free(c->stream);
 	while ((early = list_first(&c->early, struct program_early, link)))
@@ -965,9 +1007,13 @@ static int program_conn_check(
 		rc = program_session_start(c, &e, err);
 	if (c->client.borrows)
 		rc = c->program->observer.check_borrowing(err, c->program->observer.arg);
-	if (rc == 0)
-		program_conn_hold(c, e.path);
-	return rc;
+	if (rc < 0)
+		return rc;
+	free(c->path);
+	/* The frames of a session can't be told from the answers to requests within it. */
+	c->path = c->session ? NULL : xstrdup(e.path);
+	program_conn_hold(c, e.path);
+	return 0;
 }
 
 int program_conn_send(

@@ -80,6 +80,8 @@ struct program_observer {
 	int (*check_borrowing)(struct err *err, void *arg);
 	/* Consoles are refused, ended or explained to their users accordingly. */
 	enum program_console (*console)(const char *node, void *arg);
+	/* Gets each frame for a client, with the path of its last request. May be NULL. */
+	void (*answered)(const char *path, const struct frame *frame, void *arg);
 	void *arg;
 	const char *unit; /* hardware.unit, for messages */
 	/* It is a confluent that follows, and so has the users. It is probed also while it has no connections; feeding
@@ -90,6 +92,8 @@ struct program_observer {
 void program_observe(struct program *program, const struct program_observer *observer);
 /* NULL: the program has answered, and no connection to it has failed since. Else why not. */
 const char *program_error(const struct program *program);
+/* The error with which a confluent that follows answers any request for a node; NULL: there is none. */
+const char *program_refusal(const struct program *program);
 /* What it has answered to the last probe, such as "3.15.6"; NULL: nothing, or it has an error now. */
 const char *program_version(const struct program *program);
 /* Brings program_error() up to date as soon as the program answers, not only with the next probe. */

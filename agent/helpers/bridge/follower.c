@@ -8,6 +8,8 @@
 #include "config.h"
 #include "bridge/bridge_private.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/dialog.h"
@@ -98,6 +100,9 @@ static void follower_on_probe(const struct dialog_answer *answer, void *arg)
 		loop_timer_after(f->again, ASK_AGAIN);
 		return;
 	}
+	/* Such a confluent answers no probe, but still applies calls. Deleting its nodes would end their installations. */
+	if (answer->code >= 500 && strstr(answer->error, "Filesystem full"))
+		applied = true;
 	if (!applied)
 		log_debug("bridge", "a call had no effect on %s %s", mirror_probe(mirror),
 			answer->error);

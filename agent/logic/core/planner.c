@@ -209,8 +209,8 @@ static uint32_t balance_emptiest(struct planner *p, uint32_t from, uint32_t *ret
 	for (uint32_t i = 0; i < p->balance->n; i++) {
 		uint32_t node;
 
-		if (!planner_is_available(p, i) || !evens_out(p, from, i) ||
-			(best != NONE && p->load[i] >= p->load[best]))
+		if (!planner_is_available(p, i) || p->members[i].failing ||
+			!evens_out(p, from, i) || (best != NONE && p->load[i] >= p->load[best]))
 			continue;
 		node = balance_find(p, from, i);
 		if (node == NONE)
@@ -375,7 +375,9 @@ static int planner_rank(const struct planner *p, const struct planner_member *m)
 		return 1;
 	if (m->draining)
 		return 2;
-	return planner_held_until(p, m) > p->config.now ? 3 : 4;
+	if (m->failing)
+		return 3;
+	return planner_held_until(p, m) > p->config.now ? 4 : 5;
 }
 
 /* The preferred member, which is eligible or PLANNER_NOBODY. Otherwise the candidate of the highest
@@ -386,7 +388,8 @@ static uint32_t planner_choose(const struct planner *p, const struct bitset *can
 	uint32_t best = PLANNER_NOBODY, m;
 	int best_rank = 0;
 
-	if (preferred != PLANNER_NOBODY && !(needs_program && p->members[preferred].no_program))
+	if (preferred != PLANNER_NOBODY && !p->members[preferred].failing &&
+		!(needs_program && p->members[preferred].no_program))
 		return preferred;
 	bitset_foreach (m, candidates) {
 		int rank = m < p->n && !(needs_program && p->members[m].no_program)
@@ -493,7 +496,7 @@ static void planner_keep(struct planner *p, uint32_t node, uint32_t manager,
 	if (preferred == PLANNER_NOBODY) {
 		p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
 		p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
-	} else if (preferred != manager) {
+	} else if (preferred != manager && !p->members[preferred].failing) {
 		p->displaced = xgrow(p->displaced, p->n_displaced, sizeof(*p->displaced));
 		p->displaced[p->n_displaced++] =
 			(struct planner_displaced){node, manager, preferred};

@@ -177,6 +177,12 @@ void decide_disks(const struct facts *f, enum finding_id id, struct findings *li
 	}
 }
 
+void decide_log_disk(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (decide_disk_row(&f->depends.log_disk) != FINDING_ROWS)
+		findings_add_own(f, id, list, f->depends.log_disk.folder);
+}
+
 void decide_disk_hangs(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (longer(f->depends.disk_wait, DISK_WAIT_MAX))
@@ -286,6 +292,13 @@ void decide_hook_backlog(const struct facts *f, enum finding_id id, struct findi
 }
 
 /* ---- confluent ---- */
+
+void decide_nodes_failing(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.failing_node)
+		findings_add_named(
+			list, id, f->name, 0, f->depends.failing_error, f->depends.failing_node);
+}
 
 void decide_hardware(const struct facts *f, enum finding_id id, struct findings *list)
 {

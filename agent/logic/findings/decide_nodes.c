@@ -104,6 +104,13 @@ void decide_unmanaged(const struct facts *f, enum finding_id id, struct findings
 		findings_add_named(list, id, NULL, n, detail, f->nodes.first_unmanaged);
 }
 
+void decide_broken_attributes(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->nodes.broken)
+		findings_add_named(list, id, NULL, f->nodes.broken, f->nodes.why_broken,
+			f->nodes.first_broken);
+}
+
 void decide_kept(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	nodes_add(list, id, f->nodes.kept, "", &f->nodes.example.kept);

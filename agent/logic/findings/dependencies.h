@@ -103,7 +103,10 @@ struct dependencies {
 
 	const char *hardware_error; /* unless an outage has it */
 	usec_t hardware_error_age;
-	bool confluent_unused; /* it is installed, but not set up for the agent */
+	const char *failing_node,
+		*failing_error;	    /* an example, if most of the recently tried nodes fail */
+	struct disk_facts log_disk; /* of confluent */
+	bool confluent_unused;	    /* it is installed, but not set up for the agent */
 	bool confluent_outdated, bridge_outdated;
 	size_t managed; /* nodes; only if confluent is unused */
 

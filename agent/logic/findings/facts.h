@@ -67,6 +67,8 @@ struct node_facts {
 	/* as in struct failover_executor_outlook */
 	size_t unmanaged, no_other, no_candidates, unusable, unknown;
 	const char *first_unmanaged, *why_unusable, *first_unknown, *most_affected;
+	size_t broken;
+	const char *first_broken, *why_broken;
 	size_t to_rebalance, ignored;
 	const char *why_rebalance, *first_ignored;
 	struct {

@@ -92,6 +92,8 @@ static void node_scan_clear(struct node_scan *s)
 	s->named = (struct node_scan_named){0};
 	bitset_done(&s->selected);
 	free(s->gaps.first_ignored);
+	free(s->gaps.first_broken);
+	free(s->gaps.why_broken);
 	free(s->gaps.first_unmanaged);
 	free(s->gaps.first_unknown);
 	free(s->gaps.weakest);
@@ -159,6 +161,7 @@ static void node_scan_add_members(struct node_scan *s)
 			member_roster(env->member), history_shutdown(env->history, list[i]));
 		m->outage = m->active ? node_scan_outage(s, name) : OUTAGE_NONE;
 		m->no_program = orders_no_program(env->orders, name) != NULL;
+		m->failing = orders_is_failing(env->orders, name);
 		m->never_seen = !m->active && !list[i]->was_seen && !without;
 		m->register_by = without ? 0 : list[i]->register_by;
 		m->awaited_since =
@@ -382,6 +385,30 @@ static void node_scan_note_named(
 	s->named.unmanaged += !managed;
 }
 
+static void node_scan_note_broken(struct node_scan *s, const struct scan_node *node)
+{
+	static const char *const attributes[] = {"hardwaremanagement.manager",
+		"hardwaremanagement.method", "hardwaremanagement.port", "console.method",
+		"enclosure.manager", "enclosure.bay", "power.pdu", "power.outlet"};
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct err err = {""};
+
+	for (size_t i = 0; i < ARRAY_SIZE(attributes); i++) {
+		struct db_value value;
+
+		if (!db_node_value(s->db, node->number, attributes[i], &value) ||
+			value.kind == DB_PLAIN ||
+			db_node_text(s->db, node->number, &value, &text, &err) >= 0)
+			continue;
+		if (s->gaps.broken++ == 0) {
+			s->gaps.first_broken = xstrdup(node->name);
+			s->gaps.why_broken =
+				xasprintf("%s of %s (%s)", attributes[i], node->name, err.text);
+		}
+		return;
+	}
+}
+
 static void node_scan_note_gaps(struct node_scan *s, const struct scan_node *node)
 {
 	const char *why = NULL;
@@ -423,8 +450,10 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	if (!bitset_has(db_nodes(s->db), node->number))
 		return;
 	node->name = xstrdup(db_node_name(s->db, node->number));
-	if (s->options.gaps)
+	if (s->options.gaps) {
 		node_scan_note_gaps(s, node);
+		node_scan_note_broken(s, node);
+	}
 	preferred = node_scan_preferred(s, node);
 	if (s->options.named && node_scan_selects(s, node->number))
 		node_scan_note_named(s, node, preferred);

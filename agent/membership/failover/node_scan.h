@@ -52,6 +52,8 @@ struct node_scan_gaps {
 	size_t unmanaged; /* nodes with candidates or a BMC, but without a manager */
 	size_t unknown;	  /* nodes whose candidates have a name that nothing has */
 	size_t ignored;	  /* nodes whose preferred manager is not one of their candidates */
+	size_t broken;	  /* nodes with an attribute for hardware that does not evaluate */
+	char *first_broken, *why_broken; /* the node; "ATTRIBUTE of NODE (ERROR)" */
 	char *first_unmanaged, *first_ignored;
 	char *first_unknown; /* "mtg2, in n1" */
 	char *weakest;	     /* the node with a manager that the fewest members can manage */

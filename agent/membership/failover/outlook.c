@@ -45,6 +45,8 @@ static void outlook_clear(struct outlook *o)
 	free(TAKE(o->result.gaps.first_unmanaged));
 	free(TAKE(o->result.gaps.first_unknown));
 	free(TAKE(o->result.gaps.first_ignored));
+	free(TAKE(o->result.gaps.first_broken));
+	free(TAKE(o->result.gaps.why_broken));
 	free(TAKE(o->result.why_rebalance));
 	o->result.to_rebalance = 0;
 }
@@ -115,6 +117,8 @@ static void outlook_take(struct outlook *o, const struct node_scan *scan)
 	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
 	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
 	outlook->gaps.first_ignored = xstrdup_null(outlook->gaps.first_ignored);
+	outlook->gaps.first_broken = xstrdup_null(outlook->gaps.first_broken);
+	outlook->gaps.why_broken = xstrdup_null(outlook->gaps.why_broken);
 	outlook_take_balance(o, scan);
 	outlook->usable = 0;
 	for (uint32_t i = 0; i < all; i++) {

@@ -16,6 +16,7 @@
 #include "etcd/usage.h"
 #include "follow/follow.h"
 #include "hardware/hardware.h"
+#include "hardware/outcome_watch.h"
 #include "health/health.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
@@ -182,8 +183,14 @@ static void watch_hardware(struct dependency_watch *w, struct gather *g)
 	const struct db *db = replica_db(member_replica(g->member));
 	struct dependencies *d = &g->facts.depends;
 	const struct follow *follow = hardware_follower(parts->hardware);
+	const struct outcome_report *outcomes = hardware_outcomes(parts->hardware);
 	bool set_up = hardware_is_set_up(parts->hardware);
 
+	d->log_disk = outcomes->disk;
+	if (outcomes->nodes.failing && !orders_outage(parts->orders, g->facts.name)) {
+		d->failing_node = outcomes->nodes.node;
+		d->failing_error = outcomes->nodes.error;
+	}
 	if (set_up && !orders_outage(parts->orders, g->facts.name))
 		d->hardware_error = hardware_warning(parts->hardware);
 	d->hardware_error_age = watch_age(w, &w->hardware_error_since, d->hardware_error);

@@ -104,6 +104,9 @@ void gather_nodes(struct gather *g)
 			alone ? f->nodes.all : db_managed_count(db, f->members[i].name);
 	/* a server that has invited nobody manages all nodes, whatever their attributes say */
 	f->nodes.known = alone || (counts.known && outlook->known);
+	f->nodes.broken = outlook->gaps.broken;
+	f->nodes.first_broken = outlook->gaps.first_broken;
+	f->nodes.why_broken = outlook->gaps.why_broken;
 	if (alone)
 		return;
 	gather_counts(g, &counts);

@@ -23,6 +23,7 @@ struct metrics_facts {
 	uint64_t serving, leading;   /* 0 or 1 */
 	struct histogram failovers, writes, relays;
 	uint64_t unplanned_failovers, moved_nodes, failed_writes, failed_relays;
+	uint64_t requested_nodes, failed_nodes, consoles, consoles_down; /* hardware/outcomes.h */
 	usec_t certificate_start, certificate_end, snapshot; /* wall clock; 0: there is none */
 };
 

@@ -14,6 +14,7 @@
 #include "database/database.h"
 #include "failover/executor.h"
 #include "hardware/hardware.h"
+#include "hardware/outcome_watch.h"
 #include "hardware/relay.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
@@ -102,12 +103,17 @@ static void add_member_facts(const struct member_parts *parts, struct metrics_fa
 {
 	const struct failover_executor_totals *moves = failover_executor_totals(parts->executor);
 	const struct relay_totals *relays = hardware_relay_totals(parts->hardware);
+	const struct outcome_verdict *nodes = &hardware_outcomes(parts->hardware)->nodes;
 
 	facts->failovers = moves->failovers;
 	facts->unplanned_failovers = moves->unplanned;
 	facts->moved_nodes = moves->moved;
 	facts->relays = relays->durations;
 	facts->failed_relays = relays->failed;
+	facts->requested_nodes = nodes->requested;
+	facts->failed_nodes = nodes->failed;
+	facts->consoles = nodes->consoles;
+	facts->consoles_down = nodes->consoles_down;
 	if (parts->cluster) {
 		const struct etcd_snapshot_record *last =
 			snapshots_last(cluster_snapshots(parts->cluster));

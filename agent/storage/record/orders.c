@@ -73,6 +73,7 @@ static const struct field order_fields[] = {
 	FIELD(struct order, failed, "failed", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, starting, "starting", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, no_program, "no_program", FIELD_BOOL, FIELD_SPARSE),
+	FIELD(struct order, failing, "failing", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct order, id, "id", FIELD_STRING, FIELD_SPARSE),
 	FIELD(struct order, strict_id, "strict_id", FIELD_STRING, FIELD_SPARSE),
 	FIELD(struct order, noderange, "noderange", FIELD_STRING, FIELD_SPARSE),
@@ -322,18 +323,30 @@ const struct list *orders_drains(const struct orders *o)
 	return &o->lists[ORDER_DRAIN];
 }
 
+const struct order *orders_outage_key(const struct orders *o, const char *member)
+{
+	return orders_find(&o->lists[ORDER_OUTAGE], member);
+}
+
 const struct order *orders_outage(const struct orders *o, const char *member)
 {
-	const struct order *order = orders_find(&o->lists[ORDER_OUTAGE], member);
+	const struct order *order = orders_outage_key(o, member);
 
 	return order && !order->no_program ? order : NULL;
 }
 
 const struct order *orders_no_program(const struct orders *o, const char *member)
 {
-	const struct order *order = orders_find(&o->lists[ORDER_OUTAGE], member);
+	const struct order *order = orders_outage_key(o, member);
 
-	return order && order->no_program ? order : NULL;
+	return order && order->no_program && !order->failing ? order : NULL;
+}
+
+bool orders_is_failing(const struct orders *o, const char *member)
+{
+	const struct order *order = orders_outage_key(o, member);
+
+	return order && order->failing;
 }
 
 const struct list *orders_outages(const struct orders *o)

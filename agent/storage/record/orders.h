@@ -13,6 +13,7 @@
  *     outages/<member> prefer others; "failed": move its nodes {"at","reason","failed","starting"}
  *
  * While another member has an outage, one that has no program at all says so with that key: {"no_program"}.
+ * One whose nodes mostly fail (hardware/outcomes.h) adds "failing" to that, so that older leaders don't take it for an outage.
  *
  * member/watch_dispatch.h passes the keys of etcd to it. A pause or drain with an invalid value is
  * in force all the same, without a reason, because somebody wanted to stop something. A rebalance
@@ -55,7 +56,7 @@ struct order {
 		char by[NAME_MAX_LEN + 1], actor[ORDERS_ACTOR_MAX], reason[ORDERS_REASON_MAX + 1];
 		usec_t at;
 	} drain;
-	bool failed, starting, no_program; /* outage */
+	bool failed, starting, no_program, failing; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
 	/* If set, it equals id and is stored in its place. Leaders before 0.5.0 know neither noderanges
@@ -90,7 +91,10 @@ const struct order *orders_stop(const struct orders *orders, const char *member)
 const struct list *orders_drains(const struct orders *orders); /* struct order, in natural order */
 const struct order *orders_outage(const struct orders *orders, const char *member);
 const struct order *orders_no_program(const struct orders *orders, const char *member);
-const struct list *orders_outages(const struct orders *orders); /* of both kinds */
+bool orders_is_failing(const struct orders *orders, const char *member);
+/* These two include all three kinds. */
+const struct order *orders_outage_key(const struct orders *orders, const char *member);
+const struct list *orders_outages(const struct orders *orders);
 /* {"by","actor","at","reason"…} for replies, with `at` in seconds since 1970. */
 json *order_to_json(const struct order *order);
 /* A text such as "by root on mgt1 at 2026-11-22 07:50:36 UTC: reason"; the caller frees it. Unknown

@@ -32,6 +32,11 @@ def allow_downloads():
             thread.isAlive = thread.is_alive
 
 
+def log_as_daemon():
+    """The unit of version 3 starts it without -f. A failed write to a log then fails all requests for nodes."""
+    log.daemonized = not ASYNCIO
+
+
 def has_quorum():
     try:
         configmanager.check_quorum()

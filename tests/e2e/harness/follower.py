@@ -20,6 +20,7 @@ import msgpack
 from .follower_database import CANDIDATES, MANAGER, Database, recorded, replaced
 from .follower_discovery import Discovery
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
+from .follower_logs import Logs
 from .standin import FIRMWARE, MEDIA, SUPPORT
 from .wire import TEXT
 
@@ -44,6 +45,8 @@ class Program:
         self.link = Link(self.database, self.recording, folder, leader_port)
         self.power = {}
         self.discovery = Discovery(self.database)
+        self.no_bmcs = os.path.join(folder, "no-bmcs")  # while this file exists, no BMC answers
+        self.logs = Logs(folder, lambda: set() if os.path.exists(self.no_bmcs) else set(self.database.consoles))
 
     def greet(self, frames, greeting):
         self.link.idle.wait()
@@ -82,6 +85,9 @@ class Program:
             parts = parts[2:]
         if parts[0] == "version":
             return self.answers["version"]
+        if parts[0] in ("nodes", "noderange") and self.logs.failed and self.version < "4":
+            return [{"errorcode": 500, "error": "Target Resource Unavailable - Filesystem full, free up space and "
+                                                "restart confluent service"}]
         if parts == ["deployment", "importing"]:
             return []
         if parts == ["uuid"]:
@@ -113,6 +119,9 @@ class Program:
                 return self.answers["mark alone"]
         states = {}
         for name in names:
+            if self.database.is_own(name) and os.path.exists(self.no_bmcs):
+                states[name] = {"errorcode": 504, "error": "timeout"}
+                continue
             try:
                 states[name] = {"state": {"value": self.route(name, operation, parameters)}}
             except OSError:

@@ -225,6 +225,7 @@ class RealServer(Server):
         super().__init__(agent, installed_version())
         with open(os.path.join(self.folder, "service.cfg"), "w", encoding="ascii") as f:
             f.write(f"[socket]\nbindhost = ::ffff:127.0.0.1\nbindport = {self.port}\n")
+            f.write(f"[globals]\nlogdirectory = {self.confluent.logs}\n")
         self.name_confluent()
 
     def place(self):

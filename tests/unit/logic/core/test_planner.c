@@ -202,6 +202,24 @@ START_TEST(between_drained_members_a_node_moves_for_a_failure_only)
 }
 END_TEST
 
+START_TEST(a_failing_member_keeps_its_nodes_and_gets_only_those_without_another_candidate)
+{
+	trio[0].failing = true;
+	trio[2].nodes = 100;
+	begin();
+	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "stays");
+	ck_assert_int_eq(planner_add(p, 2, 1, set_of(0, 1, 2, -1), 0), PLANNER_MOVES);
+	ck_assert_uint_eq(move(0)->to, 2);
+	ck_assert_str_eq(verdict(3, 1, set_of(0, 1, -1)), "moves");
+	ck_assert_uint_eq(move(1)->to, 0);
+	ck_assert_int_eq(planner_add(p, 4, 2, set_of(0, 2, -1), 0), PLANNER_STAYS);
+	ck_assert_str_eq(verdict(5, 2, set_of(0, 2, -1)), "stays");
+	while (!planner_balance(p, 100))
+		continue;
+	ck_assert_uint_eq(n_moves(), 2);
+}
+END_TEST
+
 START_TEST(a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works)
 {
 	config.delay = S(1000);
@@ -537,6 +555,8 @@ static Suite *planner_suite(void)
 	tcase_add_test(tc, a_node_whose_candidates_are_all_gone_is_orphaned);
 	tcase_add_test(tc, a_drained_member_is_the_last_resort);
 	tcase_add_test(tc, between_drained_members_a_node_moves_for_a_failure_only);
+	tcase_add_test(
+		tc, a_failing_member_keeps_its_nodes_and_gets_only_those_without_another_candidate);
 	tcase_add_test(tc, a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works);
 	tcase_add_loop_test(
 		tc, a_member_with_an_outage_gets_only_nodes_that_would_be_orphaned, 0, 2);

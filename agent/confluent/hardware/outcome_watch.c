@@ -1,0 +1,356 @@
+#include "config.h"
+#include "hardware/outcome_watch.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "api/database.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "consolelog/log_folder.h"
+#include "consolelog/log_reader.h"
+#include "identity/identity.h"
+#include "identity/runtime.h"
+#include "io/clock.h"
+#include "io/loop.h"
+#include "io/worker.h"
+#include "model/db.h"
+#include "wire/frame.h"
+#include "wire/json.h"
+
+#define PERIOD (5 * USEC_PER_SEC)
+/* So many nodes of the database are visited in a period, and so many logs are read. */
+#define VISITS_MAX 8192
+#define POLL_MAX   2048
+/* A longer frame has no error, and parsing it would double the cost of an inventory. */
+#define FRAME_MAX 4096
+/* XFS refuses writes while it still reports some free blocks. */
+#define DISK_FULL ((uint64_t)64 << 10)
+/* Nobody removes the logs of a confluent that has run for a shorter time. */
+#define YOUNG_SECONDS 3600
+
+/* The thread's, until it is done. */
+struct log_poll {
+	struct outcome_watch *watch; /* not for the thread */
+	struct log_folder folder;
+	char *socket;
+	char *nodes[POLL_MAX];
+	size_t n;
+	enum log_console consoles[POLL_MAX];
+	struct timespec started; /* confluent has; zero: it is not known */
+	struct disk_facts disk;
+	bool full;
+};
+
+struct outcome_watch {
+	struct outcome_watch_config config;
+	struct outcomes *outcomes;
+	struct outcome_report report;
+	struct loop_timer *timer;
+	struct worker *worker; /* NULL: it was not needed so far */
+	bool polling;
+	uint32_t next;	  /* the node to visit */
+	bool visited_all; /* a node without an outcome has come to this member since */
+	char *folder;	  /* of the report */
+	struct timespec started;
+};
+
+static const struct db *watch_db(const struct outcome_watch *w)
+{
+	struct api_age age;
+
+	return w->config.database->read(&age, NULL, w->config.database->arg);
+}
+
+static const char *node_text(const struct db *db, uint32_t node, const char *attribute)
+{
+	struct db_value value;
+
+	db_node_value(db, node, attribute, &value);
+	return value.text;
+}
+
+static bool watch_counts_node(const struct outcome_watch *w, const struct db *db, uint32_t node)
+{
+	const struct api_database *database = w->config.database;
+	const bool alone = database->alone && database->alone(database->arg);
+
+	return (alone || db_managed_is(db, node, w->config.rt->identity->name)) &&
+	       *node_text(db, node, "hardwaremanagement.manager");
+}
+
+/* ---- requests ---- */
+
+static bool resource_needs_bmc(const char *resource)
+{
+	static const char *const resources[] = {"/power/state", "/boot/", "/health/", "/sensors/",
+		"/identify", "/events/hardware/log", "/inventory/hardware/",
+		"/inventory/firmware/all/", "/configuration/"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(resources); i++) {
+		if (text_starts(resource, resources[i]))
+			return true;
+	}
+	return false;
+}
+
+/* 502 is a refused login, and 504 a timeout. 500 may also be a feature that the BMC lacks, but each one has power. */
+static bool code_is_failure(int64_t code, const char *resource)
+{
+	return code == 502 || code == 504 || (code == 500 && text_starts(resource, "/power/state"));
+}
+
+static void watch_note_answer(
+	struct outcome_watch *w, const char *node, const char *resource, const json *answer)
+{
+	const usec_t now = loop_now(w->config.rt->loop);
+	const char *error = json_text(json_get(answer, "error"));
+	const struct db *db = watch_db(w);
+	int64_t code;
+	uint32_t number;
+
+	if (!db || !db_node_find(db, node, &number))
+		return;
+	if (error && (json_i64(answer, "errorcode", &code, NULL) < 0 ||
+			     !code_is_failure(code, resource)))
+		return;
+	if (watch_counts_node(w, db, number)) {
+		outcomes_note_request(w->outcomes, node, error, now);
+	} else if (!error && outcomes_find(w->outcomes, node, NULL)) {
+		/* `on --here` has shown that a drained member works again. */
+		outcomes_note_request(w->outcomes, node, NULL, now);
+		outcomes_note_console(w->outcomes, node, OUTCOME_NO_CONSOLE, now);
+	}
+}
+
+void outcome_watch_answer(struct outcome_watch *w, const char *path, const struct frame *frame)
+{
+	const char *one = text_after(path, "/nodes/");
+	const char *nodes = one ? one : text_after(path, "/noderange/");
+	const char *resource = nodes ? strchr(nodes, '/') : NULL;
+	CLEANUP(json_wipep) json *answer = NULL;
+	const json *part;
+
+	if (!resource || !resource_needs_bmc(resource) || frame->type != FRAME_JSON ||
+		frame->len > FRAME_MAX || json_parse(frame->body, frame->len, &answer, NULL) < 0)
+		return;
+	if (json_is_object(json_get(answer, "databynode"))) {
+		json_foreach (part, json_get(answer, "databynode"))
+			watch_note_answer(w, json_name(part), resource, part);
+	} else if (one && !json_get(answer, "_requestdone") && !json_get(answer, "item")) {
+		CLEANUP(freep) char *node = xstrndup(one, (size_t)(resource - one));
+
+		watch_note_answer(w, node, resource, answer);
+	}
+}
+
+/* ---- the logs, on the thread ---- */
+
+static int poll_run(void *data, struct err *err)
+{
+	struct log_poll *p = data;
+	struct statvfs fs;
+	struct stat st;
+
+	/* Confluent makes its socket before it opens consoles. */
+	if (stat(p->socket, &st) < 0)
+		return 0;
+	p->started = st.st_mtim;
+	if (log_folder_resolve(&p->folder, err) < 0 || statvfs(p->folder.path, &fs) < 0)
+		return 0;
+	p->disk = (struct disk_facts){
+		.size = (uint64_t)fs.f_blocks * fs.f_frsize,
+		.free = (uint64_t)fs.f_bavail * fs.f_frsize,
+		.no_inodes = fs.f_files && !fs.f_favail,
+	};
+	/* A confluent that runs as root may use the reserved blocks. */
+	p->full = p->disk.size &&
+		  (st.st_uid ? p->disk.free : (uint64_t)fs.f_bfree * fs.f_frsize) < DISK_FULL;
+	log_read_consoles(p->folder.path, p->started.tv_sec, p->nodes, p->n, p->consoles);
+	return 0;
+}
+
+static void poll_free(void *data)
+{
+	struct log_poll *p = data;
+
+	for (size_t i = 0; i < p->n; i++)
+		free(p->nodes[i]);
+	log_folder_done(&p->folder);
+	free(p->socket);
+	free(p);
+}
+
+/* ---- the logs, on the loop ---- */
+
+static enum outcome_console watch_console(
+	const struct outcome_watch *w, const struct log_poll *p, size_t i)
+{
+	const int64_t age = clock_wall() / USEC_PER_SEC - p->started.tv_sec;
+	enum outcome_console last = OUTCOME_NO_CONSOLE;
+	const bool known = outcomes_find(w->outcomes, p->nodes[i], &last);
+
+	/* After the clock was set back, new records seem older than confluent. */
+	if (p->consoles[i] == LOG_CONSOLE_UNKNOWN || age < 0)
+		return OUTCOME_NO_CONSOLE;
+	if (p->consoles[i] == LOG_CONSOLE_CONNECTED)
+		return OUTCOME_CONSOLE_CONNECTED;
+	if (p->consoles[i] == LOG_CONSOLE_DOWN)
+		return OUTCOME_CONSOLE_DOWN;
+	/* A quiet console stays connected when its log is removed, so only one that has had to connect lately is down. */
+	if (last == OUTCOME_NO_CONSOLE && (age < YOUNG_SECONDS || (!known && w->visited_all)))
+		return OUTCOME_CONSOLE_DOWN;
+	return last;
+}
+
+/* After a write has failed, confluent does not go on with that log until it is restarted. */
+static void watch_take_disk(struct outcome_watch *w, struct log_poll *p)
+{
+	struct outcome_report *report = &w->report;
+	const bool restarted =
+		p->started.tv_sec != w->started.tv_sec || p->started.tv_nsec != w->started.tv_nsec;
+	const bool was_full = report->logs_error && !restarted;
+
+	w->started = p->started;
+	free(w->folder);
+	w->folder = TAKE(p->folder.path);
+	report->disk = p->disk;
+	report->disk.folder = w->folder;
+	free(TAKE(report->logs_error));
+	if (p->full)
+		report->logs_error = xasprintf(
+			"the disk of %s is full; free up space before restarting confluent",
+			w->folder);
+	else if (was_full)
+		report->logs_error = xasprintf(
+			"the disk of %s was full, and confluent needs a restart to log again",
+			w->folder);
+}
+
+static void watch_judge(struct outcome_watch *w)
+{
+	struct outcome_verdict *verdict = &w->report.nodes;
+	const bool was_failing = verdict->failing;
+
+	outcomes_judge(w->outcomes, loop_now(w->config.rt->loop), verdict);
+	if (verdict->failing && !was_failing)
+		log_warning("hardware", "most recently tried nodes are failing, such as %s: %s",
+			verdict->node, verdict->error);
+	if (was_failing && !verdict->failing)
+		log_info("hardware", "the recently tried nodes no longer fail");
+	w->config.changed(w->config.arg);
+}
+
+static void watch_on_polled(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	struct log_poll *p = arg;
+	struct outcome_watch *w = p->watch;
+
+	for (size_t i = 0; i < p->n; i++)
+		outcomes_note_console(w->outcomes, p->nodes[i], watch_console(w, p, i),
+			loop_now(w->config.rt->loop));
+	w->polling = false;
+	if (w->next == 0 && watch_db(w))
+		w->visited_all = true;
+	watch_take_disk(w, p);
+	watch_judge(w);
+}
+
+static bool node_is_logged(const struct db *db, uint32_t node)
+{
+	const char *logging = node_text(db, node, "console.logging");
+
+	return *node_text(db, node, "console.method") && (!*logging || text_eq(logging, "full"));
+}
+
+/* Goes on through the nodes, and adds those to the poll whose console should be logged. p NULL: no log can be read now. */
+static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, struct log_poll *p)
+{
+	const bool has_consoles = p && w->config.has_consoles(w->config.arg);
+	const usec_t now = loop_now(w->config.rt->loop);
+	size_t counted = 0;
+	uint32_t node;
+
+	for (size_t visits = 0; visits < VISITS_MAX && counted < POLL_MAX; visits++) {
+		if (!bitset_next(db_nodes(db), w->next, &node)) {
+			w->next = 0;
+			return;
+		}
+		w->next = node + 1;
+		if (!watch_counts_node(w, db, node))
+			continue;
+		counted++;
+		if (has_consoles && node_is_logged(db, node))
+			p->nodes[p->n++] = xstrdup(db_node_name(db, node));
+		else
+			outcomes_note_console(
+				w->outcomes, db_node_name(db, node), OUTCOME_NO_CONSOLE, now);
+	}
+}
+
+/* NULL: there are no logs to poll, or their disk hangs. */
+static struct log_poll *watch_make_poll(struct outcome_watch *w)
+{
+	const struct runtime *rt = w->config.rt;
+	struct log_poll *p;
+
+	if (!w->config.follows || w->polling ||
+		(!w->worker && worker_new(&w->worker, rt->loop, NULL) < 0))
+		return NULL;
+	p = xcalloc(1, sizeof(*p));
+	p->watch = w;
+	p->folder = log_folder_of(rt->conf);
+	p->socket = xstrdup(rt->conf->hardware.socket);
+	return p;
+}
+
+static void watch_on_timer(void *arg)
+{
+	struct outcome_watch *w = arg;
+	const struct db *db = watch_db(w);
+	struct log_poll *p = watch_make_poll(w);
+
+	loop_timer_after(w->timer, PERIOD);
+	if (db && !w->polling)
+		watch_visit_nodes(w, db, p);
+	if (!p) {
+		watch_judge(w);
+		return;
+	}
+	w->polling = true;
+	worker_submit(w->worker, poll_run, p, poll_free, watch_on_polled, p);
+}
+
+/* ---- life ---- */
+
+const struct outcome_report *outcome_watch_report(const struct outcome_watch *w)
+{
+	return &w->report;
+}
+
+struct outcome_watch *outcome_watch_new(const struct outcome_watch_config *config)
+{
+	struct outcome_watch *w = xcalloc(1, sizeof(*w));
+	struct hash_key key;
+
+	random_bytes(&key, sizeof(key));
+	w->config = *config;
+	w->outcomes = outcomes_new(&key);
+	w->timer = loop_timer_new(config->rt->loop, "outcomes of nodes", watch_on_timer, w);
+	loop_timer_after(w->timer, 0);
+	return w;
+}
+
+void outcome_watch_free(struct outcome_watch *w)
+{
+	if (w->worker)
+		worker_abandon(w->worker);
+	loop_timer_free(w->timer);
+	outcomes_free(w->outcomes);
+	free(w->report.logs_error);
+	free(w->folder);
+	free(w);
+}

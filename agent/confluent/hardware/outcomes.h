@@ -1,0 +1,55 @@
+/*
+ * struct outcomes: how the work for this member's nodes has ended lately, and whether most of them fail. Pure: no I/O, no clock.
+ *
+ * A node fails if its last request did, or if its console has stayed down. The member is failing in two cases:
+ *
+ *     most of the nodes with a request or a console fail        it has lost the network of the BMCs
+ *     most requests fail for nodes whose console is not down    its resolver is dead, which open consoles don't notice
+ *
+ * So a dead chassis does not count, however often it is tried, while the consoles of the other nodes are connected. In both
+ * cases OUTCOMES_MANY nodes have to fail, or else at least two and most of all that the member has.
+ */
+#ifndef HARDWARE_OUTCOMES_H
+#define HARDWARE_OUTCOMES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/hash.h"
+#include "base/name.h"
+#include "base/usec.h"
+
+#define OUTCOMES_MANY	   8
+#define OUTCOMES_ERROR_MAX 200
+/* An outcome counts this long, also if its node has moved away. */
+#define OUTCOMES_WINDOW (300 * USEC_PER_SEC)
+/* A sound console needs less to connect. */
+#define OUTCOMES_CONNECT (30 * USEC_PER_SEC)
+
+enum outcome_console { OUTCOME_NO_CONSOLE, OUTCOME_CONSOLE_DOWN, OUTCOME_CONSOLE_CONNECTED };
+
+struct outcome_verdict {
+	uint64_t requested, failed; /* nodes, by their last request */
+	uint64_t consoles, consoles_down;
+	bool failing;
+	/* An example. It stays the same while it holds, because each new one is written to etcd. */
+	char node[NAME_OBJECT_MAX + 1], error[OUTCOMES_ERROR_MAX + 1];
+};
+
+struct outcomes;
+
+/* key: random. */
+struct outcomes *outcomes_new(const struct hash_key *key);
+void outcomes_free(struct outcomes *o);
+
+/* error: that of confluent; NULL: the node's BMC has answered. */
+void outcomes_note_request(struct outcomes *o, const char *node, const char *error, usec_t now);
+/* Call it for each node of the member, more often than OUTCOMES_WINDOW. */
+void outcomes_note_console(
+	struct outcomes *o, const char *node, enum outcome_console console, usec_t now);
+/* False: the node has no outcome. ret may be NULL. */
+bool outcomes_find(const struct outcomes *o, const char *node, enum outcome_console *ret);
+
+void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret);
+
+#endif

@@ -1,0 +1,139 @@
+"""Status judges a member by what becomes of its nodes."""
+
+import os
+import time
+
+import pytest
+
+from harness import results, shipped
+from harness.findings import findings, wait_finding, wait_no_finding
+from harness.ports import free_port
+from harness.small_disk import SIZE
+from harness.wait import holds_for, wait_until
+
+pytestmark = pytest.mark.needs("root")
+
+DELAY = 6  # hardware.delay
+CONSOLES = 240  # seconds in which confluent notices that a BMC is gone, or tries it again
+
+
+def managed(site, server):
+    return sorted(node for node, manager in site.managers().items() if manager == server.title)
+
+
+def metrics(server):
+    port = int(server.agent.config["status"]["listen"].split(":")[1])
+    with server.host.connect(("127.0.0.1", port), 10) as connection:
+        connection.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+        return set(connection.makefile().read().splitlines())
+
+
+def restart_until_ok(site, *servers):
+    for server in servers:
+        results.restart_confluent(server)
+    wait_no_finding(site.agents[0], "outage", deadline=60)
+    site.heal()
+    shipped.wait(site, results.Logging(site).has_gone_on, "all consoles to be logged")
+    assert results.power_errors(site.servers[0]) == {}
+
+
+@pytest.mark.confluent
+@pytest.mark.essential
+@pytest.mark.takes(40)
+def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(new_site):
+    site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"}, hardware={"delay": DELAY})
+    mgt1, mgt2, mgt3 = site.servers
+    with results.without_bmcs(site, mgt2):
+        errors = results.power_errors(mgt1)
+        assert sorted(errors) == ["n2", "n5"]
+        finding = wait_finding(mgt3.agent, "nodes_failing", "mgt2")
+        assert finding["text"] == f"most nodes that mgt2 has recently tried are failing, such as n2: {errors['n2']}"
+        assert "collective on --here nodepower n2" in finding["remedy"] and "collective drain mgt2" in finding["remedy"]
+        assert {"collective_bmcs_tried 2", "collective_bmcs_failed 2"} <= metrics(mgt2)
+        holds_for(lambda: managed(site, mgt2) == ["n2", "n5"], DELAY + 2, "mgt2 keeps its nodes")
+        assert mgt1.agent.collective("drain", "mgt3").rc == 0
+        assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
+    wait_until(lambda: not site.etcd.list(site.key("outages/")), 30, "mgt2 to take nodes again")
+
+
+@pytest.mark.confluent
+@pytest.mark.takes(70)
+def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
+    site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"})
+    mgt1, mgt2, mgt3 = site.servers
+    # A console whose log is removed stays connected.
+    wait_until(lambda: "collective_consoles 2" in metrics(mgt1), 30, "mgt1 to know its consoles")
+    for path in (mgt1.logs / "consoles").iterdir():
+        path.unlink()
+    mgt3.process("confluent").kill()
+    with results.without_bmcs(site, mgt2), results.without_bmcs(site, mgt3):
+        killed = max(path.stat().st_mtime for path in (mgt3.logs / "consoles").iterdir())
+        wait_until(lambda: time.time() > killed + 1, 5, "the next second of the logs")
+        mgt3.start("confluent")
+        for server in mgt2, mgt3:
+            assert wait_finding(mgt1.agent, "nodes_failing", server.title, CONSOLES)["text"].endswith("disconnected")
+            assert {"collective_consoles_down 2", "collective_bmcs_tried 0"} <= metrics(server)
+        assert findings(mgt1.agent, "nodes_failing", "mgt1") == []
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
+
+
+@pytest.mark.confluent
+@pytest.mark.essential
+@pytest.mark.takes(50)
+def test_a_full_log_disk_is_announced_and_is_an_outage_until_confluent_restarts(new_site):
+    site = results.start(new_site, hardware={"delay": DELAY})
+    mgt1, mgt2, mgt3 = site.servers
+    with open(mgt1.logs / "filler", "wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, SIZE * 92 // 100)
+    assert "backup_count" in wait_finding(mgt3.agent, "log_disk", "mgt1")["remedy"]
+    assert findings(mgt3.agent, "outage") == []
+    with mgt1.may_lose("confluent"), mgt2.may_lose("confluent"):
+        with results.full_log_disk(mgt1), results.full_log_disk(mgt2):
+            for server in mgt1, mgt2:
+                assert " full" in wait_finding(mgt3.agent, "outage", server.title)["text"]
+            wait_until(lambda: managed(site, mgt3) == results.NODES, 60, "the nodes to move")
+        wait_no_finding(mgt3.agent, "log_disk")
+        assert len(findings(mgt3.agent, "outage")) == 2
+        restart_until_ok(site, mgt1, mgt2)
+
+
+@pytest.mark.confluent
+@pytest.mark.takes(70)
+def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_site):
+    def refuses():
+        results.Logging(site).silent_nodes()
+        return "Filesystem full" in str(mgt1.ask("retrieve", "/nodes/"))
+    site = results.start(new_site, hardware={"delay": 20})
+    mgt1, mgt2, mgt3 = site.servers
+    with results.full_log_disk(mgt1), results.full_log_disk(mgt2), results.full_log_disk(mgt3):
+        wait_until(lambda: len(findings(mgt1.agent, "outage")) == 3, 60, "three outages")
+        wait_until(lambda: mgt1.version >= "4" or refuses(), 60, "confluent 3 to notice")
+        site.run("nodeattrib n1 info.note=changed")
+        shipped.supervise(site, 15)
+        assert not any('"failed"' in key.value for key in site.etcd.list(site.key("outages/")))
+    assert mgt1.value("n1", "info.note") == "changed" and mgt1.value("n1", "console.method") == "ipmi"
+    if mgt1.version < "4":
+        # Only the probe can tell an agent that has not seen the full disk.
+        mgt1.agent.restart()
+        holds_for(lambda: site.etcd.get(site.key("outages/mgt1")), 15, "the outage goes on")
+        wait_finding(mgt2.agent, "outage", "mgt1")
+    restart_until_ok(site, mgt1, mgt2, mgt3)
+
+
+@pytest.mark.parametrize("size", [1, 2])
+def test_an_expression_without_a_value_is_stored_with_a_warning_and_reported(new_site, size):
+    def warning(line):
+        answer = member.on_nodes(*line.split())
+        assert answer.rc == 0, answer
+        return answer.err
+    site = new_site(confluent=None)
+    member = site.collective(size)[0] if size > 1 else site.agent("mgt1", name="mgt1")
+    assert "nod is not a valid attribute name" in warning("nodegroupdefine compute bmc={nod}-bmc")
+    assert "no value" not in warning("nodedefine n1,n2,r1u1 groups=compute location.u=3 custom.x={location.u*2}")
+    assert wait_finding(member, "broken_attributes")["text"].endswith(
+        "does not evaluate: hardwaremanagement.manager of n1 (nod is not a valid attribute name)")
+    assert "no value for n1: " in warning("nodegroupattrib compute bmc=10.0.{n1}.{n2}")
+    assert "no value for n2: " in warning("nodeattrib r1u1,n2 custom.y={n2}")
+    assert warning("nodegroupattrib compute bmc={node}-bmc") == ""
+    wait_no_finding(member, "broken_attributes")

@@ -1,0 +1,143 @@
+#include "config.h"
+
+#include "base/mem.h"
+#include "hardware/outcomes.h"
+#include "tests/lib/suite.h"
+
+static struct outcomes *outcomes;
+static struct outcome_verdict verdict;
+static usec_t now;
+
+static void setup(void)
+{
+	outcomes = outcomes_new(&(struct hash_key){1, 2});
+	now = USEC_PER_SEC;
+}
+
+static void teardown(void)
+{
+	outcomes_free(outcomes);
+}
+
+static void request(int first, int last, const char *error)
+{
+	for (int i = first; i <= last; i++) {
+		CLEANUP(freep) char *node = xasprintf("n%d", i);
+
+		outcomes_note_request(outcomes, node, error, now);
+	}
+}
+
+static void consoles(int first, int last, enum outcome_console console)
+{
+	for (int i = first; i <= last; i++) {
+		CLEANUP(freep) char *node = xasprintf("n%d", i);
+
+		outcomes_note_console(outcomes, node, console, now);
+	}
+}
+
+static bool is_failing(void)
+{
+	outcomes_judge(outcomes, now, &verdict);
+	return verdict.failing;
+}
+
+static const struct {
+	int nodes, tried, failed;
+	bool failing;
+} cases[] = {
+	{1, 1, 1, false},
+	{2, 2, 2, true},
+	{4, 2, 2, false},
+	{100, 7, 7, false},
+	{100, 8, 8, true},
+	{100, 100, 50, false},
+	{100, 100, 51, true},
+};
+
+START_TEST(most_of_the_tried_nodes_have_to_fail_and_more_than_a_few)
+{
+	consoles(1, cases[_i].nodes, OUTCOME_NO_CONSOLE);
+	request(1, cases[_i].tried, NULL);
+	for (int again = 0; again < 10; again++)
+		request(1, cases[_i].failed, "timeout");
+	ck_assert_int_eq(is_failing(), cases[_i].failing);
+	ck_assert_int_eq((int)verdict.requested, cases[_i].tried);
+	ck_assert_int_eq((int)verdict.failed, cases[_i].failed);
+}
+END_TEST
+
+START_TEST(open_consoles_excuse_a_dead_chassis_but_no_dead_resolver)
+{
+	consoles(1, 12, OUTCOME_CONSOLE_DOWN);
+	consoles(13, 100, OUTCOME_CONSOLE_CONNECTED);
+	request(1, 12, "timeout");
+	ck_assert(!is_failing());
+	request(13, 24, "Temporary failure in name resolution");
+	ck_assert(is_failing());
+}
+END_TEST
+
+START_TEST(consoles_get_time_to_connect)
+{
+	consoles(1, 500, OUTCOME_CONSOLE_CONNECTED);
+	consoles(501, 1500, OUTCOME_CONSOLE_DOWN);
+	now += OUTCOMES_CONNECT;
+	ck_assert(!is_failing());
+	consoles(501, 1500, OUTCOME_CONSOLE_DOWN);
+	ck_assert(is_failing());
+	ck_assert_uint_eq(verdict.consoles, 1500);
+	ck_assert_uint_eq(verdict.consoles_down, 1000);
+	ck_assert_str_eq(verdict.error, "console disconnected");
+}
+END_TEST
+
+START_TEST(it_ends_with_a_request_a_console_or_time)
+{
+	consoles(1, 10, OUTCOME_CONSOLE_DOWN);
+	request(1, 10, "timeout");
+	now += OUTCOMES_WINDOW - 1;
+	ck_assert(is_failing());
+	if (_i == 0)
+		request(1, 5, NULL);
+	if (_i == 1)
+		consoles(1, 5, OUTCOME_CONSOLE_CONNECTED);
+	if (_i == 2)
+		now++;
+	ck_assert(!is_failing());
+	ck_assert_int_eq(outcomes_find(outcomes, "n1", NULL), _i != 2);
+}
+END_TEST
+
+START_TEST(the_example_stays_while_it_holds)
+{
+	consoles(1, 10, OUTCOME_NO_CONSOLE);
+	request(3, 10, "timeout");
+	ck_assert(is_failing());
+	request(1, 2, "bad credentials");
+	ck_assert(is_failing());
+	ck_assert_str_eq(verdict.node, "n3");
+	request(3, 3, NULL);
+	ck_assert(is_failing());
+	ck_assert_str_eq(verdict.error, "bad credentials");
+}
+END_TEST
+
+static Suite *make_suite(void)
+{
+	Suite *s = suite_create("hardware/outcomes");
+	TCase *t = tcase_create("outcomes");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_loop_test(
+		t, most_of_the_tried_nodes_have_to_fail_and_more_than_a_few, 0, ARRAY_SIZE(cases));
+	tcase_add_test(t, open_consoles_excuse_a_dead_chassis_but_no_dead_resolver);
+	tcase_add_test(t, consoles_get_time_to_connect);
+	tcase_add_loop_test(t, it_ends_with_a_request_a_console_or_time, 0, 3);
+	tcase_add_test(t, the_example_stays_while_it_holds);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN(make_suite)
