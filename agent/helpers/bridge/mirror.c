@@ -343,11 +343,12 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 		if (m->deferred == e)
 			m->deferred = NULL;
 		list_del(&e->step);
-		e->gained = own && e->given && mirror_has_console(node);
-		e->console_at = e->gained ? now + MIRROR_HANDOVER : 0;
-		if (e->gained)
+		/* The call that creates the node may be under way, and it may get its console much later. */
+		e->gained = own && (e->given || e->sent);
+		e->console_at = e->gained && mirror_has_console(node) ? now + MIRROR_HANDOVER : 0;
+		if (e->console_at)
 			list_add_tail(&m->handovers, &e->step);
-		if (e->given)
+		if (e->given || e->sent)
 			mirror_touch_moved(m, e);
 	}
 	mirror_count_references(m, own ? node : NULL, 1);
@@ -1050,12 +1051,13 @@ static void call_applied(struct mirror *m, struct entry *e)
 	/* comparing it once more would double the cost of a failover */
 	if (e->sent_all)
 		mirror_settle(m, e);
-	if (!mirror_has_console(node))
+	/* With these two values a console is open only while somebody uses it. */
+	if (!mirror_has_console(node) || text_eq(logging, "none") ||
+		text_eq(logging, "interactive") ||
+		!text_eq(message_text(node, DB_MANAGER "/value"), m->member))
 		return;
 	e->gained = false;
-	/* with these values a console is open only while somebody uses it */
-	if (!text_eq(logging, "none") && !text_eq(logging, "interactive"))
-		list_add_tail(&m->consoles, &e->step);
+	list_add_tail(&m->consoles, &e->step);
 }
 
 static void call_failed(struct mirror *m, struct entry *e)

@@ -290,6 +290,48 @@ START_TEST(a_gained_node_has_power_at_once_and_its_console_after_the_handover)
 }
 END_TEST
 
+static void gain_n1(void)
+{
+	put(MIRROR_NODES, "n1", "{" OWN "," IPMI "}");
+	during_call = NULL;
+}
+
+static void assert_n1_gets_a_session(void)
+{
+	CLEANUP(freep) char *console = NULL;
+
+	now += MIRROR_HANDOVER;
+	settle();
+	console = mirror_take_console(m);
+	ck_assert_pstr_eq(console, "n1");
+}
+
+START_TEST(a_node_that_moves_here_while_it_is_created_gets_its_console)
+{
+	settle();
+	put(MIRROR_NODES, "n1", "{" OTHER "," IPMI "}");
+	during_call = gain_n1;
+	settle();
+	assert_n1_gets_a_session();
+}
+END_TEST
+
+START_TEST(a_gained_node_gets_a_console_that_is_set_up_later)
+{
+	static const char *const unlogged[] = {
+		"{" OWN "}", "{" OWN "," IPMI ",\"console.logging\":{\"value\":\"none\"}}"};
+
+	put(MIRROR_NODES, "n1", "{" OTHER "}");
+	settle();
+	put(MIRROR_NODES, "n1", unlogged[_i]);
+	now += MIRROR_HANDOVER;
+	settle();
+	ck_assert_ptr_null(mirror_take_console(m));
+	gain_n1();
+	assert_n1_gets_a_session();
+}
+END_TEST
+
 START_TEST(only_consoles_from_a_member_that_dropped_out_are_opened_again)
 {
 	CLEANUP(json_freep) json *call = NULL;
@@ -939,6 +981,8 @@ static Suite *make_suite(void)
 		tcase, a_node_is_compared_again_only_if_it_changes_during_its_call, 0, 3);
 	tcase_add_test(tcase, a_node_that_is_refused_is_found_removed_and_named);
 	tcase_add_test(tcase, a_gained_node_has_power_at_once_and_its_console_after_the_handover);
+	tcase_add_test(tcase, a_node_that_moves_here_while_it_is_created_gets_its_console);
+	tcase_add_loop_test(tcase, a_gained_node_gets_a_console_that_is_set_up_later, 0, 2);
 	tcase_add_test(tcase, only_consoles_from_a_member_that_dropped_out_are_opened_again);
 	tcase_add_test(tcase, one_console_keeps_its_session_while_the_others_reopen);
 	tcase_add_loop_test(
