@@ -67,11 +67,60 @@ static void print_coloured(const struct printer *p, const char *colour, const ch
 
 /* ---- the verdict ---- */
 
+/* The length of the text before its first colon outside of parentheses. */
+static size_t clause_len(const char *text)
+{
+	size_t len = 0;
+
+	for (int depth = 0; text[len] && (depth > 0 || !text_starts(text + len, ": ")); len++) {
+		if (text[len] == '(')
+			depth++;
+		else if (text[len] == ')')
+			depth--;
+	}
+	return len;
+}
+
+/* True: the first clause only says where it is, as in "mgt1: …" or "2 members (mgt1, mgt2): …". */
+static bool begins_with_place(const char *text)
+{
+	size_t word = strcspn(text, " ");
+	size_t len = clause_len(text);
+
+	return text[len] && (len < word || (text_starts(text + word, " members (") &&
+						   len == strcspn(text, ")") + 1));
+}
+
+/* The summary follows a colon. So where it repeats a finding, the details are left to that finding. The caller frees the
+ * result. */
+static char *headline(const json *answer)
+{
+	const char *summary = answer_text(answer, "summary");
+	const json *it;
+
+	json_foreach (it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings")) {
+		const char *text = answer_text(it, "text");
+		const char *rest = text_after(summary, text);
+		int len = (int)clause_len(text);
+
+		if (!rest)
+			continue;
+		if (begins_with_place(text)) {
+			const char *what = text + len + strlen(": ");
+
+			return xasprintf(
+				"on %.*s, %.*s%s", len, text, (int)clause_len(what), what, rest);
+		}
+		return xasprintf("%.*s%s", len, text, rest);
+	}
+	return xstrdup(summary);
+}
+
 /* Returns the number of lines. */
 static size_t print_verdict(const struct printer *p)
 {
 	const char *verdict = answer_text(p->answer, "verdict");
-	const char *summary = answer_text(p->answer, "summary");
+	CLEANUP(freep) char *summary = headline(p->answer);
 	const char *word = "CRITICAL", *colour = RED;
 
 	if (text_eq(verdict, "ok")) {
@@ -264,6 +313,46 @@ static void print_table(const struct printer *p, const struct table *t, size_t l
 	print_rest(p, members, n);
 }
 
+/* ---- the servers of an external etcd ---- */
+
+static int column_width(const json *rows, const char *field, const char *heading)
+{
+	size_t width = strlen(heading);
+	const json *it;
+
+	json_foreach (it, rows)
+		width = MAX(width, strlen(answer_text(it, field)));
+	return (int)width;
+}
+
+static void print_etcd_servers(const struct printer *p, const json *servers)
+{
+	int names = column_width(servers, "name", "ETCD");
+	int urls = column_width(servers, "url", "ADDRESS");
+	CLEANUP(freep)
+	char *heading = xasprintf("%-*s  %-*s  STATE", names, "ETCD", urls, "ADDRESS");
+	const json *it;
+
+	fputc('\n', p->out);
+	print_coloured(p, BOLD, heading);
+	fputc('\n', p->out);
+	json_foreach (it, servers) {
+		const char *name = answer_text(it, "name"), *role = answer_text(it, "role");
+		const char *state = answer_text(it, "state"), *colour = RED;
+		CLEANUP(freep)
+		char *start = xasprintf("%-*s  %-*s  %s%s", names, *name ? name : "-", urls,
+			answer_text(it, "url"), role, *role ? ", " : "");
+
+		if (text_eq(state, "in sync") || text_eq(state, "usable"))
+			colour = NULL;
+		else if (text_eq(state, "unknown") || text_eq(state, "behind"))
+			colour = YELLOW;
+		output_print(p->out, start);
+		print_coloured(p, colour, text_eq(state, "down") ? "DOWN" : state);
+		fputc('\n', p->out);
+	}
+}
+
 /* ---- findings ---- */
 
 static char *finding_text(const json *finding)
@@ -343,13 +432,17 @@ void status_screen_print(FILE *out, const json *answer, const struct status_scre
 {
 	const struct printer p = {out, answer, screen};
 	const struct table table = make_table(&p);
-	size_t used = print_verdict(&p) + FIXED_LINES + table.lines - 1;
+	const json *servers = json_at(answer, "etcd_servers");
+	size_t for_servers = json_count(servers) ? json_count(servers) + 2 : 0;
+	size_t used = print_verdict(&p) + FIXED_LINES + table.lines - 1 + for_servers;
 	size_t room = screen->all ? SIZE_MAX : less(screen->rows, used);
 	size_t for_findings = less(room, MIN((table.n - 1) * table.lines, (size_t)MEMBERS_LEAST));
 	size_t findings = list_findings(&p, for_findings, false);
 
 	if (table.n > 1)
 		print_table(&p, &table, less(room, findings));
+	if (for_servers)
+		print_etcd_servers(&p, servers);
 	if (findings) {
 		fputc('\n', out);
 		list_findings(&p, for_findings, true);

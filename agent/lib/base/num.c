@@ -143,6 +143,16 @@ const char *num_format_duration(usec_t d, char dst[NUM_DURATION_MAX])
 	return dst;
 }
 
+const char *num_format_local(usec_t time, char dst[NUM_UTC_MAX])
+{
+	time_t seconds = (time_t)(time / USEC_PER_SEC);
+	struct tm tm;
+
+	if (!localtime_r(&seconds, &tm) || !strftime(dst, NUM_UTC_MAX, "%F %T %Z", &tm))
+		return num_format_utc(time, dst);
+	return dst;
+}
+
 const char *num_format_utc(usec_t time, char dst[NUM_UTC_MAX])
 {
 	time_t seconds = (time_t)(time / USEC_PER_SEC);

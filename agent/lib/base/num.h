@@ -27,6 +27,8 @@ const char *num_format_duration(usec_t d, char dst[NUM_DURATION_MAX]);
 /* A time since 1970 as "2026-11-22 09:14:31 UTC", in dst. */
 #define NUM_UTC_MAX 64
 const char *num_format_utc(usec_t time, char dst[NUM_UTC_MAX]);
+/* The same in this server's time zone, as "2026-11-22 10:14:31 CET". */
+const char *num_format_local(usec_t time, char dst[NUM_UTC_MAX]);
 /* The same as "20261122-091431", for the name of a file. */
 #define NUM_STAMP_MAX 32
 const char *num_format_stamp(usec_t time, char dst[NUM_STAMP_MAX]);

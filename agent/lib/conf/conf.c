@@ -106,6 +106,31 @@ static char *name_without_value(const char *line)
 	return NULL;
 }
 
+/* The manual names an option SECTION.OPTION, which libconfig does not accept. Returns the first that the line spells so. */
+static const struct conf_option *option_with_dot(const char *line)
+{
+	size_t len = strcspn(line, "\"#/");
+
+	for (size_t i = 0; i < CONF_OPTIONS; i++) {
+		const struct conf_option *o = &conf_options[i];
+		CLEANUP(freep) char *name = xasprintf("%s.%s", o->section, o->name);
+		const char *at = memmem(line, len, name, strlen(name));
+
+		if (at && !strspn(at + strlen(name), NAME_CHARS))
+			return o;
+	}
+	return NULL;
+}
+
+/* True: no sign follows the first name. libconfig reports a name that it knows as a duplicate before it gets that far. */
+static bool lacks_sign(const char *line)
+{
+	const char *name = line + strspn(line, BLANKS);
+	const char *end = name + strspn(name, NAME_CHARS);
+
+	return end > name && !strchr("=:#/\r", end[strspn(end, BLANKS)]);
+}
+
 /* Adds a problem for the error of parsing text into tree. Values are not shown, because one may be a password. */
 static void syntax_explain(
 	const config_t *tree, const char *text, const char *file, struct conf_problems *problems)
@@ -115,9 +140,15 @@ static void syntax_explain(
 	CLEANUP(freep) char *line = xstrndup(start, strcspn(start, "\n"));
 	CLEANUP(freep) char *name = name_without_value(line);
 	const struct conf_option *option = name ? option_find(NULL, name) : NULL;
+	const struct conf_option *dotted = option_with_dot(line);
 	char expected[OPTION_EXPECTED_MAX];
 
-	if (syntax_is_twice(tree))
+	if (dotted)
+		problem_add(problems, file, number,
+			"%s.%s: a name can't contain a dot (expected %s = ...; in the section %s: "
+			"{ ... };)",
+			dotted->section, dotted->name, dotted->name, dotted->section);
+	else if (syntax_is_twice(tree) && !lacks_sign(line))
 		problem_add(problems, file, number, "a name appears twice (expected once)");
 	else if (strstr(config_error_text(tree), "array"))
 		problem_add(problems, file, number,

@@ -97,6 +97,7 @@ static void decide_port(const struct facts *f, const struct port_facts *port, en
 		return;
 	detail = xasprintf("%s: %s", port->member, port->error);
 	finding = findings_add(list, id, f->name, (size_t)port->port, detail);
+	finding->peer = xstrdup(port->member);
 	if (!port->command) {
 		finding_set_remedy(finding,
 			"On %s, check that etcd is running and listening: journalctl -u "
@@ -197,6 +198,13 @@ void decide_files(const struct facts *f, enum finding_id id, struct findings *li
 			&list->at[list->n - 1], "On %s, %s", f->name, f->depends.file_remedy);
 }
 
+void decide_next_start(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.start_error)
+		finding_set_remedy(findings_add(list, id, f->name, 0, f->depends.start_error),
+			"On %s, %s", f->name, f->depends.start_remedy);
+}
+
 void decide_key_missing(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (f->depends.key_missing)
@@ -215,7 +223,7 @@ static char *decide_expiry(const struct facts *f, const struct certificate_facts
 	if (!c->not_after || left > usec_min(CERTIFICATE_NEAR, (c->not_after - c->not_before) / 5))
 		return NULL;
 	return xasprintf("%s %s", left > 0 ? "expires on" : "expired on",
-		num_format_utc(c->not_after, date));
+		num_format_local(c->not_after, date));
 }
 
 void decide_certificate(const struct facts *f, enum finding_id id, struct findings *list)

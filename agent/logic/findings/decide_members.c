@@ -74,6 +74,8 @@ static void unknown_add_behind(
 
 void decide_unknown(const struct facts *f, enum finding_id id, struct findings *list)
 {
+	if (f->etcd.untested)
+		findings_add_own(f, id, list, "yet whether it can use the external etcd");
 	if (!f->quorum || f->removed)
 		return;
 	for (size_t i = 0; i < f->n_members; i++) {
@@ -90,7 +92,22 @@ void decide_unknown(const struct facts *f, enum finding_id id, struct findings *
 
 void decide_standalone(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	findings_add_own(f, id, list, f->standalone ? "" : NULL);
+	struct finding *finding;
+
+	if (!f->standalone)
+		return;
+	finding = findings_add(list, id, f->name, 0, NULL);
+	if (f->depends.needs_restart || f->depends.reload_error)
+		finding_set_remedy(finding, "First apply the configuration: collectived -t && "
+					    "systemctl restart collectived");
+	else if (f->etcd.has_collective)
+		finding_set_remedy(finding,
+			"Its etcd already has one; on a member: collective invite %s, then here: "
+			"collective join SERVER",
+			f->name);
+	else if (f->etcd.external)
+		finding_set_remedy(
+			finding, "Before you define nodes, run: collective invite SERVER");
 }
 
 /* ---- all members ---- */
@@ -202,7 +219,7 @@ void decide_draining(const struct facts *f, enum finding_id id, struct findings 
 			char at[NUM_UTC_MAX];
 
 			both = xasprintf("%s, and has held a stop since %s%s", drained_by,
-				m->stop_at ? num_format_utc(m->stop_at, at) : "an unknown time",
+				m->stop_at ? num_format_local(m->stop_at, at) : "an unknown time",
 				stop_by);
 		}
 		if (m->draining)

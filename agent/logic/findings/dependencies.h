@@ -69,6 +69,7 @@ struct dependencies {
 
 	struct port_facts ports[PORTS];
 	const char *listen_error;
+	const char *lost_address; /* that it announces until its next start */
 	const char *socket_taken; /* the path, if another program listens there */
 	struct neighbour_facts neighbour;
 	struct absent_facts absent;
@@ -88,6 +89,8 @@ struct dependencies {
 	usec_t disk_wait;	 /* for how long the present poll of the disks has been running */
 	const char *file_error;	 /* of a file that the next start needs */
 	const char *file_remedy; /* NULL: that of the row */
+	const char *start_error, *start_remedy; /* a cause outside of the agent's files */
+	const char *units_disabled, *units_masked;
 	bool key_missing;
 	const char *prefix; /* of the keys in etcd */
 

@@ -77,8 +77,18 @@ struct node_facts {
 	} example;
 };
 
+/* A server of an external etcd, in the words of the operation `status`. */
+struct etcd_server_facts {
+	const char *name, *url, *role, *state;
+};
+
 struct etcd_facts {
 	bool external;
+	struct etcd_server_facts servers[ENDPOINT_FACTS_MAX];
+	size_t n_servers;
+	/* What a standalone server knows about its external etcd. */
+	bool untested, has_collective;
+	const char *access_error;
 	unsigned wanted; /* etcd.voters */
 	/* of the voters, some work, and of some that is not known yet */
 	unsigned voters, working, unknown;
@@ -105,7 +115,7 @@ struct facts {
 	const char *silence; /* status.silence */
 	/* For each row with findings_reported, by enum finding_id: the detail. May be NULL. */
 	const char *const *reported;
-	bool standalone; /* it has no database; the rest is empty but for one member */
+	bool standalone; /* it has no database; it is the only member */
 	bool quorum;
 	const char *removed;
 	bool erased;	       /* it is removed, and so are all other members */

@@ -271,6 +271,7 @@ static int findings_compare(const void *x, const void *y)
 static void finding_done(struct finding *f)
 {
 	free(f->member);
+	free(f->peer);
 	free(f->text);
 	free(f->remedy);
 	free(f->command);

@@ -33,6 +33,7 @@ struct finding {
 	char id[FINDING_ID_MAX]; /* that of a later release may have no row */
 	enum finding_level level;
 	char *member; /* that it is about; "": none */
+	char *peer;   /* another member, whose going offline ends it; NULL: none */
 	char *text, *remedy, *command;
 	int64_t until; /* when it will end, in seconds since 1970; 0: not known */
 	bool silenced;

@@ -68,14 +68,17 @@ static void verdict_summarize(
 	else if (serious)
 		snprintf(dst, size, "there are %zu warnings", serious);
 	else if (!redundant)
-		snprintf(dst, size, "it is not redundant: %s", verdict_why_not_redundant(f));
+		snprintf(
+			dst, size, "it is not redundant, because %s", verdict_why_not_redundant(f));
 	else if (tolerated == TOLERATED_UNKNOWN)
 		snprintf(dst, size, "it is not known how many servers it can lose");
+	else if (tolerated == 0 && *nodes)
+		snprintf(dst, size, "its database is redundant, but %s", nodes);
 	else if (tolerated == 0)
-		snprintf(dst, size, "it can lose no server%s%s", *nodes ? ": " : "", nodes);
+		snprintf(dst, size, "it can lose no further server");
 	else
 		snprintf(dst, size, "it can lose %d server%s%s%s", tolerated,
-			tolerated == 1 ? "" : "s", *nodes ? ": " : "", nodes);
+			tolerated == 1 ? "" : "s", *nodes ? " but no more, because " : "", nodes);
 }
 
 void verdict_decide(const struct facts *f, const struct findings *list, struct verdict *ret)

@@ -45,6 +45,8 @@ static const struct {
 } problems[] = {
 	{"problems/unreadable", FINDING_FILES_UNREADABLE, true},
 	{"problems/path", FINDING_COMMAND_PATH, true},
+	{"problems/disabled", FINDING_UNIT_DISABLED, true},
+	{"problems/masked", FINDING_UNIT_MASKED, true},
 	{"problems/denied", FINDING_FILES_DENIED},
 	{"problems/initialize", FINDING_NOT_INITIALIZED},
 	{"problems/published", FINDING_FOREIGN_KEYS},
@@ -101,6 +103,7 @@ static bool check_has_confluent(const struct check *check)
 static json *check_order(const struct check *check)
 {
 	const struct conf *conf = check->env.rt->conf;
+	const struct bundle *bundle = check->env.rt->identity->bundle;
 	json *order = json_new_object();
 
 	json_set_str(order, "name", check->env.rt->identity->name);
@@ -108,6 +111,7 @@ static json *check_order(const struct check *check)
 	json_set_str(order, "etc", conf->hardware.folder);
 	json_set_str(order, "keys", conf->paths.config_dir);
 	json_set_bool(order, "serves", check_has_confluent(check));
+	json_set_bool(order, "builtin", bundle ? bundle->own_etcd : conf_own_etcd(conf));
 	if (check->opened)
 		json_set(order, "opened", json_clone(check->opened));
 	return order;

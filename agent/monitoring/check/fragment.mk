@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/boot_image.c %D%/boot_image.h \
 	%D%/check.c %D%/check.h \
 	%D%/differences.c %D%/differences.h \
 	%D%/inspect.c %D%/inspect.h \

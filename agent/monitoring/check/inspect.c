@@ -27,12 +27,14 @@
 #include "base/text.h"
 #include "base/usec.h"
 #include "bridge/enabled.h"
+#include "check/boot_image.h"
 #include "conf/conf.h"
 #include "follow/ssh_key.h"
 #include "identity/address.h"
 #include "io/clock.h"
 #include "io/http.h"
 #include "io/loop.h"
+#include "status/boot_units.h"
 #include "trust/cert.h"
 #include "wire/json.h"
 
@@ -486,14 +488,13 @@ static bool cpio_next(const struct buf *archive, struct cpio_entry *entry)
 	return true;
 }
 
-static bool cpio_has(const struct buf *archive, const char *name, const struct buf *contents)
+static bool cpio_has(const struct buf *archive, const char *name, const char *data, size_t size)
 {
 	struct cpio_entry entry = {0};
 
 	while (cpio_next(archive, &entry)) {
 		if (text_eq(entry.name, name))
-			return entry.size == contents->len &&
-			       memcmp(entry.data, buf_cstr(contents), entry.size) == 0;
+			return entry.size == size && memcmp(entry.data, data, size) == 0;
 	}
 	return false;
 }
@@ -572,7 +573,7 @@ static void site_add_file(struct site *s, const char *name)
 		return;
 	s->checksum +=
 		inspect_checksum(inspect_checksum(0, name, strlen(name)), buf_cstr(&b), b.len);
-	if (s->packed && !cpio_has(&s->archive, name, &b))
+	if (s->packed && !cpio_has(&s->archive, name, buf_cstr(&b), b.len))
 		inspect_problem(s->in, "archive", "%s", name);
 	if (site_is_nonmember_key(s, name, buf_cstr(&b)))
 		inspect_problem(s->in, "nonmembers", "%s", name);
@@ -598,6 +599,35 @@ static bool profile_has(DIR *profiles, const char *profile, const char *file, st
 	return fstatat(dirfd(profiles), path, ret, 0) == 0;
 }
 
+/* True: each file of `part` is in `whole`, too. */
+static bool cpio_includes(const struct buf *whole, const struct buf *part)
+{
+	struct cpio_entry entry = {0};
+
+	while (cpio_next(part, &entry)) {
+		if (!cpio_has(whole, entry.name, entry.data, entry.size))
+			return false;
+	}
+	return true;
+}
+
+/* An archive that was packed again or copied has a new time, but may have the same keys. */
+static bool profile_has_current_keys(const char *profiles, const char *profile)
+{
+	CLEANUP(buf_done) struct buf current = BUF_INIT(ARCHIVE_MAX);
+	CLEANUP(buf_done) struct buf copy = BUF_INIT(ARCHIVE_MAX);
+	CLEANUP(freep) char *path = xasprintf("%s/%s/boot.img", profiles, profile);
+	int rc, fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	if (fd < 0)
+		return false;
+	rc = boot_image_read_archive(fd, &copy);
+	close(fd);
+	if (rc == 0)
+		rc = inspect_read(&current, "%s/%s/boot/initramfs/site.cpio", profiles, profile);
+	return rc == 0 && cpio_includes(&copy, &current) && cpio_includes(&current, &copy);
+}
+
 /* Returns the number of profiles. */
 static unsigned site_add_profiles(struct inspection *in)
 {
@@ -619,7 +649,7 @@ static unsigned site_add_profiles(struct inspection *in)
 		json_add_str(images, shown);
 		/* site.cpio is a link to the archive, in the profiles that use it */
 		if (profile_has(dir, name, "boot/initramfs/site.cpio", &archive) &&
-			image.st_mtime < archive.st_mtime)
+			image.st_mtime < archive.st_mtime && !profile_has_current_keys(path, name))
 			inspect_problem(in, "images", "%s", name);
 	}
 	return n;
@@ -911,6 +941,20 @@ static bool order_has(const struct inspection *in, const char *flag)
 	return json_as_bool(json_get(in->order, flag), &value) && value;
 }
 
+static void inspect_units(struct inspection *in)
+{
+	const char *keys = json_text(json_get(in->order, "keys"));
+	struct boot_units units;
+
+	if (!keys)
+		return;
+	boot_units_check(keys, order_has(in, "builtin"), &units);
+	if (*units.disabled)
+		inspect_problem(in, "disabled", "%s", units.disabled);
+	if (*units.masked)
+		inspect_problem(in, "masked", "%s", units.masked);
+}
+
 static void inspect_all(struct inspection *in)
 {
 	bool full = order_has(in, "full"), lists = json_at(in->order, "folders");
@@ -929,6 +973,8 @@ static void inspect_all(struct inspection *in)
 		if (serves && full && json_at(in->report, "uuid"))
 			inspect_ports(in);
 	}
+	if (full)
+		inspect_units(in);
 	if (lists)
 		inspect_tree(in);
 }

@@ -7,7 +7,8 @@
  *     name, files, etc, keys   this member; hardware.files; hardware.folder; the folder with confluent's master key
  *     seconds                  the time after which the process is ended
  *     serves                   a confluent is set up here
- *     full                     also try the ports
+ *     full                     also try the ports, and test the units
+ *     builtin                  the collective uses the built-in etcd
  *     members                  the names of all members; without them, published keys of others are not reported
  *     opened                   from an earlier report: these SSH keys need not be opened again
  *     folders, entries         list these folders, "" for the top, with at most so many entries in all

@@ -71,8 +71,8 @@ static const struct test {
 	enum needs needs;
 	enum finding_id first, last;
 } tests[] = {
-	{"members", "each member answers, and reaches each other one", NEEDS_NOTHING,
-		FINDING_UNCHECKED, FINDING_CHECK_UNREACHED},
+	{"members", "each member answers, starts at boot, and reaches each other one",
+		NEEDS_NOTHING, FINDING_UNCHECKED, FINDING_CHECK_UNREACHED},
 	{"programs", "confluent and pyghmi have the same version on all members", NEEDS_CONFLUENT,
 		FINDING_VERSIONS, FINDING_COMMAND_PATH},
 	{"files", "/var/lib/confluent is the same on all members", NEEDS_FILES,

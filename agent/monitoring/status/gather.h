@@ -8,6 +8,8 @@
 #include "findings/verdict.h"
 #include "status/status.h"
 
+struct first_access;
+
 struct gather {
 	const struct status_env *env;
 	struct member *member;	   /* not NULL for the functions below */
@@ -33,6 +35,11 @@ struct member_facts *gather_find(const struct gather *g, const char *name);
 
 /* For the rows of the scope OWN. It runs every few seconds: its cost must not grow with members or nodes. */
 void gather_own(struct gather *g);
+
+/* In place of all the others, on a server that is no member. */
+void gather_standalone(struct gather *g, const struct first_access *access);
+/* The address that this server has now, which the registry may not have yet. It needs no member. */
+const char *gather_own_address(struct gather *g);
 
 /* For an answer. */
 void gather_members(struct gather *g);

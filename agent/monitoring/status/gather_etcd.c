@@ -26,6 +26,7 @@
 #include "member/member.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "noderange/natsort.h"
 #include "status/stop_voters.h"
 #include "status/survivor.h"
 
@@ -41,18 +42,54 @@ static const enum etcd_state states[] = {
 	[SERVER_WORKS] = ETCD_STATE_IN_SYNC,
 };
 
+/* True: the voter works whatever its last poll says, because there would be no quorum otherwise. */
+static bool gather_quorum_proves(const struct facts *f, enum server_state verdict)
+{
+	return f->etcd.voters <= 2 && f->quorum && verdict != SERVER_DIVERGED;
+}
+
 /* Counts one of facts.etcd.voters, and returns its state. */
 static enum etcd_state gather_count_voter(struct gather *g, enum server_state verdict)
 {
 	struct etcd_facts *etcd = &g->facts.etcd;
 	enum etcd_state state = states[verdict];
 
-	/* There would be no quorum otherwise. */
-	if (etcd->voters <= 2 && g->facts.quorum && verdict != SERVER_DIVERGED)
+	if (gather_quorum_proves(&g->facts, verdict))
 		state = ETCD_STATE_IN_SYNC;
 	etcd->working += state >= ETCD_STATE_BEHIND;
 	etcd->unknown += state == ETCD_STATE_UNKNOWN;
 	return state;
+}
+
+static void gather_external_server(struct facts *f, const struct etcd_seen *seen)
+{
+	static const char *const words[] = {
+		[SERVER_UNKNOWN] = "unknown",
+		[SERVER_DOWN] = "down",
+		[SERVER_FOREIGN] = "of another cluster",
+		[SERVER_DIVERGED] = "diverged",
+		[SERVER_CUT_OFF] = "cut off",
+		[SERVER_NO_LEADER] = "no leader",
+		[SERVER_BEHIND] = "behind",
+		[SERVER_WORKS] = "in sync",
+	};
+	enum server_state state = seen->verdict.state;
+
+	if (!seen->listed.learner && gather_quorum_proves(f, state))
+		state = SERVER_WORKS;
+	f->etcd.servers[f->etcd.n_servers++] = (struct etcd_server_facts){
+		.name = seen->listed.name,
+		.url = seen->listed.client,
+		.role = seen->listed.learner ? "learner" : "voter",
+		.state = words[state],
+	};
+}
+
+static int gather_compare_servers(const void *x, const void *y)
+{
+	const struct etcd_server_facts *a = x, *b = y;
+
+	return natsort_compare(a->name, b->name);
 }
 
 /* Until the list of its members has been read, each endpoint stands for one. */
@@ -72,8 +109,14 @@ static void gather_external(struct gather *g)
 		if (!seen[i].listed.learner)
 			gather_count_voter(g, seen[i].verdict.state);
 	}
-	for (size_t i = 0; !n && i < client.n; i++)
+	for (size_t i = 0; i < n && i < ARRAY_SIZE(f->etcd.servers); i++)
+		gather_external_server(f, &seen[i]);
+	qsort(f->etcd.servers, f->etcd.n_servers, sizeof(*f->etcd.servers), gather_compare_servers);
+	for (size_t i = 0; !n && i < client.n; i++) {
 		gather_count_voter(g, SERVER_UNKNOWN);
+		f->etcd.servers[f->etcd.n_servers++] =
+			(struct etcd_server_facts){"", client.endpoints[i].url, "", "unknown"};
+	}
 	for (size_t i = 0; i < f->n_members; i++)
 		f->members[i].etcd_role = ETCD_ROLE_EXTERNAL;
 }

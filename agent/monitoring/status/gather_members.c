@@ -8,17 +8,21 @@
 #include <time.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
+#include "conf/conf.h"
 #include "copy/replica.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
 #include "health/health.h"
+#include "identity/address.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
+#include "local/own_address.h"
 #include "member/etcdconf.h"
 #include "member/member.h"
 #include "noderange/natsort.h"
@@ -42,6 +46,22 @@ static const char *gather_guard_error(const struct gather *g)
 	if (guard_finds_no_process(parts->guard) && orders_outage(parts->orders, g->facts.name))
 		return NULL;
 	return guard_trouble(parts->guard);
+}
+
+/* A configured address may be one that a router translates. */
+static bool gather_is_renumbered(const struct runtime *rt)
+{
+	return !rt->conf->member.address && address_is_foreign(rt->address);
+}
+
+const char *gather_own_address(struct gather *g)
+{
+	const struct runtime *rt = g->env->rt;
+	bool guessed;
+
+	if (!gather_is_renumbered(rt))
+		return rt->address;
+	return gather_keep(g, own_address_find(rt->conf, rt->identity, &guessed));
 }
 
 void gather_own(struct gather *g)
@@ -70,6 +90,8 @@ void gather_own(struct gather *g)
 	f->own.unreached =
 		gather_keep(g, etcd_health_unusable(health_table(g->env->parts->health)));
 	f->own.guard_error = gather_guard_error(g);
+	if (!rt->identity->bundle->own_etcd && gather_is_renumbered(rt))
+		f->depends.lost_address = rt->address;
 }
 
 /* ---- all members ---- */
@@ -142,6 +164,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.outage_failed = outage && outage->failed,
 		.outage_starting = outage && outage->starting,
 	};
+	if (self)
+		m->address = gather_own_address(g);
 	gather_since(g, r, m);
 	gather_drain(g, m);
 	if (m->active && (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.")))

@@ -21,6 +21,8 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
+#include "status/boot_units.h"
+#include "status/gather.h"
 #include "status/next_access.h"
 #include "status/next_start.h"
 #include "status/status.h"
@@ -44,6 +46,7 @@ struct poll {
 	struct found {
 		struct disk_facts disks[DISKS];
 		struct next_start_errors start;
+		struct boot_units units;
 		struct err hook_refused;
 		size_t hooks_refused;
 		bool confluent;
@@ -149,6 +152,7 @@ static int poll_run(void *data, struct err *err UNUSED)
 
 	poll_disks(p);
 	next_start_check(&p->start, &p->found.start);
+	boot_units_check(p->folders[DISK_CONFIG], p->folders[DISK_ETCD] != NULL, &p->found.units);
 	poll_hooks(p);
 	p->found.confluent = file_exists(CONFLUENT);
 	for (size_t i = 0; i < PEMS; i++) {
@@ -200,8 +204,9 @@ static bool local_files_is_asked(const struct local_files *f)
 
 static void local_files_end_poll(struct local_files *f)
 {
-	bool failed = *f->start.conf.text || *f->start.files.text;
-	bool fails = *f->found.start.conf.text || *f->found.start.files.text;
+	bool failed = *f->start.conf.text || *f->start.files.text || *f->start.other.text;
+	bool fails = *f->found.start.conf.text || *f->found.start.files.text ||
+		     *f->found.start.other.text;
 
 	f->start = f->found.start;
 	f->start_error_lasts = fails && (failed || local_files_is_asked(f));
@@ -218,7 +223,9 @@ static void local_files_on_access(int rc, const char *why, void *arg)
 	} else if (rc != -EAGAIN) {
 		/* The next poll tests again, whatever the settings are. */
 		f->working_stamp = 0;
-		err_set(&f->found.start.conf, rc, "a new connection to etcd fails: %s", why);
+		err_set(&f->found.start.other, rc, "a new connection to etcd fails: %s", why);
+		f->found.start.remedy = "check the route and firewall to etcd, and the endpoints "
+					"and credentials in collective.conf";
 	}
 	next_access_free(TAKE(f->access));
 	local_files_end_poll(f);
@@ -328,11 +335,16 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 	ret->disk_wait = f->began ? loop_now(f->rt->loop) - f->began : 0;
 	if (f->start_error_lasts && *f->start.conf.text)
 		ret->reload_error = f->start.conf.text;
+	else if (f->start_error_lasts && *f->start.other.text)
+		ret->start_error = f->start.other.text;
 	else if (f->start_error_lasts)
 		ret->file_error = f->start.files.text;
 	if (*f->start.unsafe.text)
 		ret->unsafe_path = f->start.unsafe.text;
 	ret->file_remedy = f->start.remedy;
+	ret->start_remedy = f->start.remedy;
+	ret->units_disabled = gather_nonempty(f->found.units.disabled);
+	ret->units_masked = gather_nonempty(f->found.units.masked);
 	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];
 	ret->certificates[CERTIFICATE_ETCD_CA] = f->certificates[PEM_CA];
 	ret->confluent_unused = f->found.confluent;

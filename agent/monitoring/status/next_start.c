@@ -91,12 +91,18 @@ static int check_builtin(
 			"member.port, etcd.client_port and etcd.peer_port must differ");
 	if (program && !text_eq(program, s->program) && access(program, X_OK) < 0)
 		return err_errno(err, -errno, "etcd.program: can't run %s", program);
-	/* The supervisor reports that, too, but some seconds later. */
-	if (s->thorough && s->runs_etcd && installed_stat(program).none)
-		return err_set(
-			err, -ENOENT, "%s is no longer installed", program ? program : "etcd");
 	rc = check_port(s, "etcd.client_port", client, err);
 	return rc < 0 ? rc : check_port(s, "etcd.peer_port", peer, err);
+}
+
+/* The supervisor reports that, too, but some seconds later. */
+static int check_installed(
+	const struct next_start *s, const char *program, struct next_start_errors *e)
+{
+	if (!s->thorough || !installed_stat(program).none)
+		return 0;
+	e->remedy = "install etcd again";
+	return err_set(&e->other, -ENOENT, "%s is no longer installed", program ? program : "etcd");
 }
 
 static int check_external(struct next_start *s, const struct etcdconf *ec, struct err *err)
@@ -240,7 +246,8 @@ void next_start_check(struct next_start *s, struct next_start_errors *e)
 		check_port(s, "member.port", conf->member.port, &e->conf) < 0)
 		return;
 	if (id->bundle->own_etcd) {
-		if (check_builtin(s, conf, id->bundle->alone, &e->conf) == 0 && s->runs_etcd)
+		if (check_builtin(s, conf, id->bundle->alone, &e->conf) == 0 && s->runs_etcd &&
+			check_installed(s, conf->etcd.program, e) == 0)
 			check_etcd_data(conf->paths.etcd_dir, e);
 	} else if (check_external(s, start.etcd, &e->conf) == 0) {
 		s->etcd = TAKE(start.etcd);

@@ -16,11 +16,11 @@
 struct identity;
 struct runtime;
 
-/* `conf` and `files` are "" if it would start. */
+/* `conf`, `files` and `other` are "" if it would start. */
 struct next_start_errors {
-	struct err conf, files;
+	struct err conf, files, other;
 	struct err unsafe;  /* a path that another user can change, which prevents no start */
-	const char *remedy; /* a constant, for `files`; NULL: restore the file */
+	const char *remedy; /* a constant, for `files` or `other`; NULL: restore the file */
 };
 
 /* The identity that the last check has loaded. Parsing its keys each time would be a fifth of an idle agent's work. */

@@ -175,6 +175,8 @@ json *finding_to_json(const struct finding *finding)
 	json_set_bool(row, "silenced", finding->silenced);
 	if (finding->minor)
 		json_set_bool(row, "minor", true);
+	if (finding->peer)
+		json_set_str(row, "peer", finding->peer);
 	if (finding->until)
 		json_set_number(row, "until", finding->until);
 	return row;
@@ -235,6 +237,15 @@ static const char *share_read_text(
 	return gather_keep(g, xstrdup(shown));
 }
 
+/* A member withdraws what it has found about another one only some seconds after that one has gone. */
+static bool share_is_obsolete(const struct gather *g, const json *row)
+{
+	const char *name = json_text(json_get(row, "peer"));
+	const struct member_facts *peer = name ? gather_find(g, name) : NULL;
+
+	return name && (!peer || !peer->active);
+}
+
 static bool share_decode(struct gather *g, const struct store_kv *kv, struct member_facts *m)
 {
 	CLEANUP(json_freep) json *record = NULL;
@@ -252,8 +263,10 @@ static bool share_decode(struct gather *g, const struct store_kv *kv, struct mem
 	m->site = share_read_text(g, record, "site", VERSION_MAX);
 	m->unreached = gather_keep(g, xstrdup_null(json_text(json_get(record, "unreached"))));
 	json_as_bool(json_get(record, "behind"), &m->behind);
-	json_foreach (row, rows)
-		whole &= share_read_finding(row, m->name, g->facts.quorum, &g->findings);
+	json_foreach (row, rows) {
+		if (!share_is_obsolete(g, row))
+			whole &= share_read_finding(row, m->name, g->facts.quorum, &g->findings);
+	}
 	return whole;
 }
 

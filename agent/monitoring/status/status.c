@@ -14,6 +14,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "status/dependency_watch.h"
+#include "status/first_access.h"
 #include "status/gather.h"
 #include "status/local_files.h"
 #include "status/neighbours.h"
@@ -31,6 +32,7 @@ struct status {
 	struct status_share *share; /* NULL: there is no member */
 	struct dependency_watch *watch;
 	struct survivor *survivor;
+	struct first_access *first_access;
 	struct loop_timer *timer;
 	usec_t decided_at;
 	struct list questions;
@@ -67,6 +69,9 @@ static void status_decide_own(struct status *s, struct gather *g)
 		g->survivor = status_survivor(s);
 		gather_own(g);
 		dependency_watch_gather(status_watch(s), g);
+	} else if (!s->env.rt->identity->bundle) {
+		status_refresh_standalone(s, loop_now(s->env.rt->loop) - PERIOD);
+		gather_standalone(g, s->first_access);
 	}
 	findings_decide(&g->facts, SCOPE_OWN, &g->findings);
 }
@@ -82,7 +87,8 @@ static void status_without_member(struct gather *g)
 	f->n_members = 1;
 	f->members = xcalloc(1, sizeof(*f->members));
 	*f->members = (struct member_facts){.name = f->name,
-		.address = rt->address,
+		.address = gather_own_address(g),
+		.etcd_role = f->etcd.external ? ETCD_ROLE_EXTERNAL : ETCD_ROLE_NONE,
 		.version = PACKAGE_VERSION,
 		.active = true,
 		.eligible = true};
@@ -210,6 +216,20 @@ static void status_add_member(json *members, const struct gather *g, const struc
 	json_set_str(one, "version", m->version);
 }
 
+static void status_add_etcd_servers(json *answer, const struct etcd_facts *etcd)
+{
+	json *servers = json_set(answer, "etcd_servers", json_new_array());
+
+	for (size_t i = 0; i < etcd->n_servers; i++) {
+		json *one = json_add(servers, json_new_object());
+
+		json_set_str(one, "name", etcd->servers[i].name);
+		json_set_str(one, "url", etcd->servers[i].url);
+		json_set_str(one, "role", etcd->servers[i].role);
+		json_set_str(one, "state", etcd->servers[i].state);
+	}
+}
+
 static void status_add_stale(json *answer, const struct replica *replica)
 {
 	json *stale = json_set(answer, "stale", json_new_object());
@@ -245,6 +265,8 @@ json *status_json_of(struct status *s, struct gather *g)
 	array = json_set(answer, "members", json_new_array());
 	for (size_t i = 0; i < f->n_members; i++)
 		status_add_member(array, g, &f->members[i]);
+	if (f->etcd.external)
+		status_add_etcd_servers(answer, &f->etcd);
 	array = json_set(answer, "findings", json_new_array());
 	for (size_t i = 0; i < g->findings.n; i++)
 		json_add(array, finding_to_json(&g->findings.at[i]));
@@ -301,14 +323,22 @@ char *status_unwritable(struct status *s)
 	return xstrdup_null(status_write_error(&g.findings));
 }
 
+static bool status_prevents_start(const struct gather *g, const struct finding *finding)
+{
+	enum finding_id id = finding_find(finding->id);
+
+	/* A site that silences these starts the units in some other way, or does without them. */
+	if (id == FINDING_UNIT_DISABLED || id == FINDING_UNIT_MASKED)
+		return !finding->silenced && !findings_is_silenced(g->facts.silence, finding->id);
+	return id == FINDING_FILES || id == FINDING_CONFIG_INVALID || id == FINDING_NEXT_START;
+}
+
 static const char *status_agent_restart_error(const struct gather *g, const char *member)
 {
 	for (size_t i = 0; i < g->findings.n; i++) {
 		const struct finding *finding = &g->findings.at[i];
-		enum finding_id id = finding_find(finding->id);
 
-		if ((id == FINDING_FILES || id == FINDING_CONFIG_INVALID) &&
-			text_eq(finding->member, member))
+		if (status_prevents_start(g, finding) && text_eq(finding->member, member))
 			return finding->text;
 	}
 	return NULL;
@@ -344,6 +374,15 @@ bool status_refresh(struct status *s, usec_t since, bool all)
 	bool ports = !all || neighbours_refresh(dependency_watch_neighbours(watch), since);
 
 	return files && ports;
+}
+
+bool status_refresh_standalone(struct status *s, usec_t since)
+{
+	const struct runtime *rt = s->env.rt;
+
+	if (rt->identity->bundle || conf_own_etcd(rt->conf))
+		return true;
+	return first_access_refresh(s->first_access, since);
 }
 
 json *status_own_json(struct status *s)
@@ -430,6 +469,7 @@ struct status *status_new(const struct status_env *env)
 
 	s->env = *env;
 	list_init(&s->questions);
+	s->first_access = first_access_new(env->rt);
 	s->timer = loop_timer_new(env->rt->loop, "findings", status_on_timer, s);
 	return s;
 }
@@ -454,6 +494,7 @@ void status_free(struct status *s)
 		free(s->reported[i]);
 	free(s->pyghmi);
 	free(s->site);
+	first_access_free(s->first_access);
 	loop_timer_free(s->timer);
 	free(s);
 }

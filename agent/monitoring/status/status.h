@@ -42,6 +42,8 @@ void status_set_installation(struct status *status, const char *pyghmi, const ch
 /* True: this member's polls have begun at `since` or later, and have ended. Otherwise it begins them: call it again soon.
  * all: not only that of its files and its next start. There must be a member. */
 bool status_refresh(struct status *status, usec_t since, bool all);
+/* The same for the test of a standalone server's external etcd. It is true at once on any other server. */
+bool status_refresh_standalone(struct status *status, usec_t since);
 /* The answer of command/roll_call.h; new. */
 json *status_own_json(struct status *status);
 /* Adds the finding that the present state of a subject is not known. member: where to look for the cause. */

@@ -1,5 +1,5 @@
 /*
- * status: the verdict and the findings, at once and from memory.
+ * status: the verdict and the findings, at once and from memory. Only a standalone server first tests its external etcd.
  *
  * With "fresh" the facts are gathered after the request: first the cache catches up with etcd; then the nodes are scanned, etcd's
  * servers are polled, and each member tests its own server (command/roll_call.h). What does not end in time is a finding.
@@ -228,6 +228,19 @@ static void fresh_await_cache(struct command *cmd, bool late)
 	}
 }
 
+/* ---- the operation ---- */
+
+static void standalone_poll(void *arg)
+{
+	struct fresh_status *w = arg;
+	struct status *status = w->cmd->env->status;
+
+	if (status_refresh_standalone(status, w->asked_at))
+		command_reply(w->cmd, status_json(status));
+	else
+		loop_timer_after(w->timer, PAUSE / 4);
+}
+
 void command_show_status(struct command *cmd, const json *message)
 {
 	struct fresh_status *w;
@@ -238,13 +251,20 @@ void command_show_status(struct command *cmd, const json *message)
 		command_fail(cmd, err.text);
 		return;
 	}
-	if (!fresh || !cmd->env->parts->member) {
+	if (!fresh && cmd->env->parts->member) {
 		command_reply(cmd, status_json(cmd->env->status));
 		return;
 	}
 	w = command_work(cmd, sizeof(*w), fresh_done);
 	w->cmd = cmd;
 	w->asked_at = loop_now(cmd->env->rt->loop);
+	if (!cmd->env->parts->member) {
+		/* A founding or a join in the meantime only changes the answer. */
+		cmd->ends_with_member = false;
+		w->timer = loop_timer_new(cmd->env->rt->loop, "status", standalone_poll, w);
+		standalone_poll(w);
+		return;
+	}
 	w->timer = loop_timer_new(cmd->env->rt->loop, "fresh status", fresh_read, w);
 	loop_timer_after(w->timer, 0);
 	cmd->ends_with_client = cmd->endless = true;

@@ -1,18 +1,20 @@
 """The first screen of the README is typed as it is written, and the manual's snippets of configuration are put into the
 packaged file."""
 
+import contextlib
 import glob
+import pathlib
 import re
 import subprocess
 
 import pytest
 
-from harness import confluent_machine
+from harness import confluent_machine, tarball_machine
 from harness.agent import AGENT
 from harness.confluent import BMC_PASSWORD
 from harness.following import make_certificate
 from harness.installer import together
-from harness.manual import literals, read_page
+from harness.manual import blocks, literals, read_page
 from harness.paths import TOP
 from harness.typist import Room
 from harness.wait import wait_until
@@ -56,6 +58,53 @@ def test_the_readme_works_as_typed_without_confluent(new_site, tmp_path):
     wait_for_screen(lambda: room.shell(after[1], after[0]), wanted, confluent=False)
 
 
+def expect_needed_at_boot(asked, server, unit, verb="disable"):
+    """Each command objects at once, and the remedy ends that."""
+    server.type(f"systemctl {verb} {unit}")
+    for command in (f"status --can-stop {server.name}", f"drain {server.name} --stop", "check",
+                    "status --wait --timeout 0"):
+        status, out, err = asked.login(f"collective {command}")
+        print(f"# collective {command}\n{out}{err}")
+        assert status == 1 and re.search(f"{server.name} needs units that are .*{unit}", out + err)
+    server.type(re.search(f"On {server.name}: (systemctl .*{unit})", out)[1])
+    asked.type("collective status --wait --timeout 60")
+
+
+@pytest.mark.takes(300)
+def test_the_readme_works_as_typed_from_a_tarball_with_an_external_etcd():
+    (installation,), (settings, (test,)) = [blocks(heading, "../README.md")
+                                            for heading in ("From a tarball", "With an external etcd")]
+    with contextlib.closing(tarball_machine.Room()) as room:
+        room.boot()
+        mgt1, mgt2, mgt3 = room.servers.values()
+        for server in room.servers.values():
+            for line in installation:
+                server.type_in_tree(line)
+        etcd = room.start_etcd()
+        url = etcd.members[0].member_url
+        options = "\n".join(settings).replace("https://10.0.0.11:2379", url).replace('"collective"', '"app"')
+        conf = "/etc/confluent/collective.conf"
+        mgt1.write(conf, mgt1.run("cat", conf).replace("\netcd:\n{\n", f"\netcd:\n{{\n{options}\n"))
+        mgt1.write("/etc/collective/etcd-ca.pem", pathlib.Path(etcd.authority.ca).read_text("ascii"))
+        mgt1.write("/etc/collective/etcd-password", "apppw\n", "0600")
+        assert re.match(f"(?s)Collective is OK.*{url} +usable.*run: collective invite", mgt1.type(test))
+        for server, command in first_screen()[0]:
+            if not command.startswith(("collective hardware enable", "nodepower")):
+                room.servers[server].type(command)
+        assert re.search(f"e1 +{url} +voter, in sync", mgt3.type("collective status --wait"))
+        expect_needed_at_boot(mgt1, mgt2, "collectived.service")
+        expect_needed_at_boot(mgt1, mgt2, "collectived-hook.socket", "mask")
+        mgt1.type("collective status --can-stop mgt2")
+        assert room.reboot("mgt2").type("nodelist").split() == [f"n{number}" for number in range(1, 7)]
+
+        # The built-in etcd needs the user and the folder that the second line makes.
+        alone = room.switch_on("alone")
+        for line in installation:
+            alone.type_in_tree(line)
+        alone.type("nodedefine n1")
+        expect_needed_at_boot(alone, alone, "collectived-etcd.socket", "mask")
+
+
 @pytest.fixture(name="machines")
 def make_machines():
     room = confluent_machine.Room()
@@ -83,6 +132,8 @@ def test_the_readme_works_as_typed_with_confluent(machines):
         out = machines.servers[server].type(command.replace("bmcpass=secret", f"bmcpass={BMC_PASSWORD}"))
         print(f"[root@{server}]# {command}\n{out}")
     assert sorted(re.findall(r"^(n\d): .*on$", out, re.MULTILINE)) == [f"n{number}" for number in range(1, 7)]
+    for unit in "confluent", "collectived-bridge", "collectived-guard":
+        expect_needed_at_boot(machines.servers["mgt1"], machines.servers["mgt2"], f"{unit}.service")
     machines.servers["mgt3"].kill()
     wait_for_screen(lambda: machines.servers[after[0]].type(after[1]), wanted, confluent=True)
 
@@ -92,11 +143,11 @@ def snippets():
     patterns = "README.md", "docs/*.md", "docs/*/*.md", "docs/man/*"
     for page in sorted(page for pattern in patterns for page in glob.glob(pattern, root_dir=TOP)):
         if page.endswith(".md"):
-            blocks = re.findall(r"((?:^.+\n)+)\n((?:^ {4}.*\n)+)", read_page(page), re.MULTILINE)
+            found = re.findall(r"((?:^.+\n)+)\n((?:^ {4}.*\n)+)", read_page(page), re.MULTILINE)
         else:
-            blocks = re.findall(r"^\.(?:Pp|Sh \w+)\n((?:(?!\.Pp|\.Sh|\.Bd).*\n)*)\.Bd -literal.*\n((?:(?!\.Ed).*\n)+)",
-                                read_page(page), re.MULTILINE)
-        yield from ((page, text, block) for text, block in blocks if re.search(r"\b[a-z_]+ = [^;\n]+;", block))
+            found = re.findall(r"^\.(?:Pp|Sh \w+)\n((?:(?!\.Pp|\.Sh|\.Bd).*\n)*)\.Bd -literal.*\n((?:(?!\.Ed).*\n)+)",
+                               read_page(page), re.MULTILINE)
+        yield from ((page, text, block) for text, block in found if re.search(r"\b[a-z_]+ = [^;\n]+;", block))
 
 
 def test_each_snippet_of_configuration_works_in_the_packaged_file(tmp_path):
@@ -119,7 +170,7 @@ def test_each_snippet_of_configuration_works_in_the_packaged_file(tmp_path):
             start = f"\n{sections[-1]}:\n{{\n"
             assert start in packaged, (page, sections)
             conf = packaged.replace(start, start + snippet)
-        (tmp_path / "collective.conf").write_text(conf.replace("/etc/confluent/", f"{tmp_path}/"))
+        (tmp_path / "collective.conf").write_text(re.sub("/etc/(confluent|collective)/", f"{tmp_path}/", conf))
         done = subprocess.run([AGENT, "-c", tmp_path / "collective.conf", "-t"], capture_output=True, text=True,
                               check=False)
         assert done.returncode == 0 and "no problems" in done.stdout + done.stderr, (page, snippet, done)

@@ -27,13 +27,13 @@ shift
 mkdir -p "$disk/upper" "$disk/work" "$disk/root/usr" "$disk/root/etc" "$disk/root/var"
 mount -n -t overlay "$0" -o "lowerdir=/usr,upperdir=$disk/upper,workdir=$disk/work" "$disk/root/usr"
 for name in bin sbin lib lib64; do
-    [ ! -L /$name ] || cp -P /$name "$disk/root"
+    [ ! -L /$name ] || cp -Pf /$name "$disk/root"
 done
 for name in alternatives default/locale ld.so.cache login.defs nsswitch.conf os-release pam.d profile protocols \\
         security services ssl/openssl.cnf; do
     [ ! -e /etc/$name ] || tar -c -C / etc/$name | tar -x -C "$disk/root"
 done
-ln -s ../run "$disk/root/var/run"
+ln -sfn ../run "$disk/root/var/run"
 exec "$@"
 """
 
@@ -70,29 +70,35 @@ sys.exit(status)
 
 
 class Server(Machine):
-    def __init__(self, room, name):
+    def __init__(self, room, name, host=None):
         self.room = room
-        super().__init__(name, room.wire.host(name), os.path.join(room.folder, name))
+        super().__init__(name, host or room.wire.host(name), os.path.join(room.folder, name))
         self.names = NameServer(self.host)
 
+    def software(self):
+        """Its files by their paths, and the options of systemd-nspawn for its folders."""
+        return ({"etc/passwd": "root:x:0:0::/root:/bin/bash\nconfluent:x:913:913::/var/lib/confluent:/bin/false\n",
+                 "etc/group": "root:x:0:\nconfluent:x:913:\n",
+                 "etc/profile.d/confluent_env.sh": PROFILE,
+                 "etc/systemd/system/confluent.service": UNIT.format(start=FORKING if version() < "4" else NOTIFYING)},
+                [f"--bind-ro={CONFLUENT}:/opt/confluent", f"--bind-ro={self.room.folder}/built:/srv/built"])
+
     def files(self):
+        files, binds = self.software()
         root = pathlib.Path(self.disk, "root")
         hosts = "".join(f"10.77.0.{number} {name}\n" for number, name in enumerate(self.room.NAMES, 1))
         for path, text in {
-                "etc/passwd": "root:x:0:0::/root:/bin/bash\nconfluent:x:913:913::/var/lib/confluent:/bin/false\n",
-                "etc/group": "root:x:0:\nconfluent:x:913:\n",
+                **files,
                 "etc/machine-id": "",
                 "etc/hosts": "127.0.0.1 localhost\n" + hosts,
                 "etc/resolv.conf": "nameserver 127.0.0.1\n",
-                "etc/profile.d/confluent_env.sh": PROFILE,
-                "etc/systemd/system/confluent.service": UNIT.format(start=FORKING if version() < "4" else NOTIFYING),
                 "root/.profile": ""}.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)
-            (root / path).write_text(text)
+            if not (root / path).exists():
+                (root / path).write_text(text)
         # Confluent takes its interfaces from /sys, which is mounted before the machine enters its network.
         return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
-                [f"--directory={root}", f"--bind-ro={CONFLUENT}:/opt/confluent",
-                 f"--bind-ro={self.room.folder}/built:/srv/built", f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
+                [f"--directory={root}", *binds, f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
 
     def session(self):
         """At the socket that commands use."""

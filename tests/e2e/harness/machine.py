@@ -132,14 +132,14 @@ class Machine:
     def _state(self):
         return self.run("systemctl", "is-system-running", check=False).strip()
 
-    def ask(self, *argv, stdin=""):
+    def ask(self, *argv, stdin="", timeout=100):
         """(exit status, standard output, standard error) of a command there."""
         try:
             first = self._first_process()
         except (OSError, IndexError):
             return 255, "", f"{self.name} does not run"
         done = subprocess.run(["nsenter", "-t", first, *ENTER, "--", *ENVIRONMENT, *argv], input=stdin,
-                              capture_output=True, text=True, timeout=100, check=False)
+                              capture_output=True, text=True, timeout=timeout, check=False)
         return done.returncode, done.stdout, done.stderr
 
     def run(self, *argv, stdin="", check=True):

@@ -9,7 +9,7 @@ import pytest
 from harness.agent import COMMAND
 from harness.wait import wait_until
 
-ONE_ETCD = "; it is not redundant: the external etcd has fewer than three members"
+ONE_ETCD = "; it is not redundant, because the external etcd has fewer than three members"
 
 
 def check(member):
@@ -137,6 +137,6 @@ def test_who_can_not_be_asked_is_critical(world):
     assert rc == 2 and line.startswith("COLLECTIVE CRITICAL - ") and "collectived" in line
     gone.start()
     assert check(gone) == (0, "COLLECTIVE OK - gone is not in a collective and has no database yet; "
-                              "it is not redundant: there is only one server")
+                              "it is not redundant, because there is only one server")
     page = gone.collective("show", "--check", "--json")
     assert page.rc == 2 and "--check cannot be used with" in page.err

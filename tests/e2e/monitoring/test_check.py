@@ -16,6 +16,7 @@ from harness.confluent import CONFLUENT
 from harness.deploying import DeadMount, Deployers, run
 from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE
+from harness.required import missing
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.confluent
@@ -148,6 +149,30 @@ def test_keys_and_boot_images_are_tested_on_each_member(dep):
     expect_finding("boot_image", report, "mgt3", "tiny")
     expect_finding("files_differ", report)
     assert len(report["findings"]) == 8
+
+
+@pytest.mark.parametrize("geometry", ["-t 20", "-t 2000", "-t 2000 -F"], ids=["FAT12", "FAT16", "FAT32"])
+def test_an_older_boot_image_counts_only_if_its_keys_differ(dep, geometry):
+    def is_reported():
+        one.pack()
+        return "boot_image" in [finding["id"] for finding in check(one.agent)["findings"]]
+
+    if not shutil.which("mformat"):
+        missing("mtools is not installed")
+    one = dep.servers[0]
+    profile, key = one.files / "public/os/tiny", one.site / "ssh/site.alice.rootpubkey"
+    image = profile / "boot.img"
+    key.write_text("first")
+    one.pack()
+    (profile / "boot/kernel").write_bytes(bytes(500_000))
+    run("mformat", "-C", "-i", image, "-r", "16", "-d", "1", "-s", "32", "-h", "4", *geometry.split(), "::")
+    run("mcopy", "-i", image, "-s", profile / "boot/kernel", profile / "boot/initramfs", "::")
+    os.utime(image, (1, 1))
+    assert not is_reported()
+    key.write_text("other")
+    assert is_reported()
+    key.unlink()
+    assert is_reported()
 
 
 def test_keys_of_a_server_that_is_no_member_are_reported_until_the_archive_is_packed_again(dep):

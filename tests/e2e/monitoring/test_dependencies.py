@@ -302,6 +302,7 @@ def test_faults_around_the_built_in_etcd_in_real_time(new_site):
     finally:
         os.kill(supervisor.pid, signal.SIGCONT)
     assert "port 13003/tcp of etcd on mgt2" in wait_finding(mgt2, "etcd_port", "mgt1")["text"]
+    assert wait_finding(mgt1, "etcd_port", "mgt1")["peer"] == "mgt2"
     remedy = wait_finding(mgt2, "member_port", "mgt1")["remedy"]
     assert "on mgt2: " in remedy and "13001" in remedy
     nft(mgt2, "insert rule inet filter input tcp dport { 13001, 13002, 13003 } accept")

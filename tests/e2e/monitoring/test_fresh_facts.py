@@ -82,6 +82,7 @@ def test_a_password_that_only_the_next_start_would_use(new_site):
     wait_ok(mgt1)
     mgt1.use_password("app", "mistyped")
     assert "a new connection to etcd fails" in why_no_start(mgt1, "mgt1")
+    assert warnings(mgt1) == {"next_start"}
     mgt1.use_password("app", "apppw")
     assert not why_no_start(mgt1, "mgt1")
 

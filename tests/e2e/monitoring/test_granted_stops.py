@@ -109,7 +109,7 @@ class Servers:
 
 
 def reports_no_start(member, server):
-    return any(row["member"] == server.title and row["id"] in ("files", "config_invalid", "etcd_server")
+    return any(row["member"] == server.title and row["id"] in ("files", "config_invalid", "next_start", "etcd_server")
                for row in findings(member))
 
 

@@ -64,13 +64,13 @@ def test_five_voters_lose_as_many_as_the_nodes_allow(new_site):
     mgt1, *_, mgt5 = new_site(etcd=BuiltIn(voters=5), confluent=None).grown(5)
     wait_tolerated(mgt5, 2, "it can lose 2 servers")
     mgt1.run("nodedefine n1-n9 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
-    wait_tolerated(mgt5, 1, "it can lose 1 server: only 2 members can manage n1")
+    wait_tolerated(mgt5, 1, "it can lose 1 server but no more, because only 2 members can manage n1")
     assert can_stop(mgt5, "mgt1,mgt2").rc == 1
     mgt1.run("nodeattrib n1-n9 collective.managercandidates=mgt2,mgt3")
     wait_tolerated(mgt5, 2)
     wait_yes(mgt5, "mgt1,mgt2")
     mgt1.run("nodedefine fixed collective.manager=mgt4")
-    wait_tolerated(mgt5, 0, "it can lose no server: only 1 member can manage fixed")
+    wait_tolerated(mgt5, 0, "its database is redundant, but only 1 member can manage fixed")
 
 
 @pytest.mark.takes(70)

@@ -36,7 +36,7 @@ def test_a_single_server_is_ok_and_not_redundant(new_site):
     mgt1 = new_site(confluent=None).agent("mgt1", name="mgt1")
     wait_finding(mgt1, "standalone")
     mgt1.run("nodedefine n1-n2 bmc={node}-bmc")
-    wait_check(mgt1, 0, "OK - mgt1 leads, 1 member is active; it is not redundant: there is only one server")
+    wait_check(mgt1, 0, "OK - mgt1 leads, 1 member is active; it is not redundant, because there is only one server")
     assert rows(mgt1)["mgt1"]["nodes"] == 2 and findings(mgt1) == []
 
 
@@ -52,7 +52,7 @@ def test_nodes_without_a_manager_are_not_ok_unless_that_is_accepted(pair):
     assert wait_finding(mgt2, "unknown_candidates")["level"] == "notice"
 
     silence(mgt2, "unmanaged, unknown_candidates")
-    wait_check(mgt2, 0, "OK - mgt1 leads, 2 members are active; it is not redundant: .*; 2 findings are silenced")
+    wait_check(mgt2, 0, "OK - mgt1 leads, 2 members are active; it is not redundant, .*; 2 findings are silenced")
     assert wait_finding(mgt2, "unmanaged")["silenced"] and mgt2.collective("show").err == ""
     silence(mgt2, "unmanged")
     error = "unknown finding 'unmanged' (did you mean 'unmanaged'?)"
@@ -162,7 +162,7 @@ def test_three_servers_lose_one_and_then_another(new_site):
 @pytest.mark.takes(40)
 def test_two_servers_are_ok_while_the_learner_answers(new_site):
     mgt1, mgt2 = new_site(confluent=None).grown(2)
-    line = "OK - mgt1 leads, 2 members are active; it is not redundant: that takes a third server"
+    line = "OK - mgt1 leads, 2 members are active; it is not redundant, because that takes a third server"
     wait_until(lambda: rows(mgt1)["mgt2"]["etcd_state"] == "in sync", 30, "the learner to be polled")
     wait_check(mgt1, 0, line)
     etcd = mgt2.etcd.process

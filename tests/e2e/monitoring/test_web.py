@@ -532,3 +532,14 @@ def test_thirty_members_of_which_eight_are_offline(world, browser):
     mgt1.kill()
     wait_shown(browser, "#stale", "Other members: ?mgt2 ?mgt3 ?mgt4$")
     check_layouts(browser, "thirty-stale")
+
+
+@pytest.mark.slow
+def test_the_page_shows_the_external_etcd(world, browser):
+    mgt1 = world.agent("mgt1", name="mgt1")
+    listen(mgt1)
+    browser.open(url(mgt1))
+    wait_shown(browser, "#etcd li", r"^http://\S+ usable$")
+    mgt1.invite("mgt2")
+    wait_shown(browser, "#etcd li", r"^e1 http://\S+ voter, in sync$")
+    check_layouts(browser, "external")

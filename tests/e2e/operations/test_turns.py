@@ -113,7 +113,7 @@ def test_of_three_servers_one_holds_the_stop(new_site):
     assert status["tolerated"] == 0 and "tolerance" not in [finding["id"] for finding in status["findings"]]
     text = ok(mgt3, "status").out
     assert ", holds stop " in text
-    assert re.search(r"mgt2 is being drained \(by root on mgt1 at .*: memory\), and has held a stop since \S+ \S+ UTC",
+    assert re.search(r"mgt2 is being drained \(by root on mgt1 at .*: memory\), and has held a stop since \S+ \S+ \S+",
                      " ".join(text.split()))
     assert "(mgt2 holds a stop)" in mgt3.collective("status", "--can-stop", "mgt3").out
     refused = mgt3.collective("drain", "mgt3", "--stop")

@@ -95,6 +95,31 @@ static json *degraded(void)
 	return answer;
 }
 
+static const struct {
+	const char *finding, *rest, *headline;
+} headlines[] = {
+	{"mgt2 needs units that are masked: a.socket", "", "mgt2 needs units that are masked"},
+	{"mgt2: 1 hook has failed: status 3", "", "on mgt2, 1 hook has failed"},
+	{"2 members (a, b): /var is read-only", "", "on 2 members (a, b), /var is read-only"},
+	{"2 members are offline: a, b", "; and so on", "2 members are offline; and so on"},
+	{"mgt2 is being drained (by root: fan)", "", "mgt2 is being drained (by root: fan)"},
+};
+
+START_TEST(the_headline_leaves_details_to_the_finding)
+{
+	CLEANUP(freep) char *summary = xasprintf("%s%s", headlines[_i].finding, headlines[_i].rest);
+	CLEANUP(freep)
+	char *wanted = xasprintf("Collective is DEGRADED: %s\n\nwarning  %s\n",
+		headlines[_i].headline, headlines[_i].finding);
+	CLEANUP(json_freep) json *answer = new_answer("degraded", summary);
+	CLEANUP(freep) char *text = NULL;
+
+	add_finding(answer, "warning", headlines[_i].finding, "");
+	text = screen_of(answer, (struct status_screen){0});
+	ck_assert_str_eq(text, wanted);
+}
+END_TEST
+
 START_TEST(the_screen_has_verdict_members_and_findings)
 {
 	CLEANUP(json_freep) json *answer = degraded();
@@ -365,6 +390,8 @@ static Suite *suite(void)
 	TCase *t = tcase_create("status");
 
 	tcase_add_test(t, the_screen_has_verdict_members_and_findings);
+	tcase_add_loop_test(
+		t, the_headline_leaves_details_to_the_finding, 0, ARRAY_SIZE(headlines));
 	tcase_add_test(t, any_number_of_members_and_findings_fits);
 	tcase_add_test(t, members_that_need_no_attention_are_only_counted);
 	tcase_add_test(t, control_characters_stay_text);

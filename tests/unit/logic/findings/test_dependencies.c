@@ -3,7 +3,9 @@
  */
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "findings/findings.h"
 #include "tests/lib/suite.h"
@@ -165,6 +167,15 @@ START_TEST(keys_and_configuration)
 	ck_assert(strstr(list.at[0].remedy, "collective etcdctl del /site/rekey/state"));
 	d->reload_error = "line 3";
 	expect_finding("config_invalid", "would not start with it: line 3");
+	d->start_error = "etcd is no longer installed";
+	d->start_remedy = "install etcd again";
+	expect_finding("next_start", "after a restart, because etcd is no longer installed");
+	ck_assert_str_eq(list.at[0].remedy, "On mgt1, install etcd again");
+	d->units_disabled = "a.service b.service";
+	expect_finding("unit_disabled", "not enabled");
+	ck_assert_str_eq(list.at[0].remedy, "On mgt1: systemctl enable a.service b.service");
+	d->units_masked = "a.socket";
+	expect_finding("unit_masked", "masked: a.socket");
 	d->needs_restart = "member.ttl";
 	expect_finding("config_restart", "to apply the new value of member.ttl");
 }
@@ -184,7 +195,7 @@ START_TEST(certificates)
 	d->renewal_error = "no room";
 	c[CERTIFICATE_MEMBER] = (struct certificate_facts){NOW - 365 * DAY, NOW};
 	expect_finding(
-		"certificate", "expired on 2024-10-04 00:00:00 UTC, and can't be renewed: no");
+		"certificate", "expired on 2024-10-04 01:00:00 CET, and can't be renewed: no");
 	c[CERTIFICATE_CA] = (struct certificate_facts){0, NOW + DAY};
 	expect_finding("authority", "authority of the collective expires on 2024-10-05");
 	c[CERTIFICATE_ETCD] = (struct certificate_facts){NOW - 9 * DAY, NOW + DAY};
@@ -236,6 +247,8 @@ static Suite *make_suite(void)
 	Suite *suite = suite_create("findings: what a member depends on");
 	TCase *t = tcase_create("dependencies");
 
+	setenv("TZ", "CET-1", 1);
+	tzset();
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, writes_and_space_in_etcd);
 	tcase_add_test(t, the_built_in_etcd);

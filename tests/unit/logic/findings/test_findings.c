@@ -209,14 +209,16 @@ START_TEST(healthy_sites_have_no_finding)
 		bool external;
 		const char *summary;
 	} sites[] = {
-		{1, 1, false, "it is not redundant: there is only one server"},
-		{2, 1, false, "it is not redundant: that takes a third server"},
+		{1, 1, false, "it is not redundant, because there is only one server"},
+		{2, 1, false, "it is not redundant, because that takes a third server"},
 		{3, 3, false, "it can lose 1 server"},
 		{7, 3, false, "it can lose 1 server"},
 		{5, 5, false, "it can lose 2 servers"},
-		{1, 3, true, "it is not redundant: there is only one server"},
+		{1, 3, true, "it is not redundant, because there is only one server"},
 		{2, 5, true, "it can lose 1 server"},
-		{3, 2, true, "it is not redundant: the external etcd has fewer than three members"},
+		{3, 2, true,
+			"it is not redundant, because the external etcd has fewer than three "
+			"members"},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(sites); i++) {
@@ -227,8 +229,8 @@ START_TEST(healthy_sites_have_no_finding)
 	}
 	site(3, 1);
 	members[2].eligible = false;
-	expect_verdict(
-		"ok", "it is not redundant: that takes a third member that is eligible to lead");
+	expect_verdict("ok",
+		"it is not redundant, because that takes a third member that is eligible to lead");
 }
 END_TEST
 
@@ -371,7 +373,7 @@ START_TEST(rows_about_etcd)
 		"the collective should survive the loss of 1 server, but mgt2 cannot reach mgt3");
 	facts.tolerance =
 		(struct stopping_tolerance){1, 0, .nodes = {"only 1 member can manage n1"}};
-	expect_verdict("ok", "it can lose no server: only 1 member can manage n1");
+	expect_verdict("ok", "its database is redundant, but only 1 member can manage n1");
 	setup();
 	lose_voter();
 	facts.etcd.error = "mgt3 does not answer";
