@@ -102,7 +102,8 @@ def test_the_readme_works_as_typed_from_a_tarball_with_an_external_etcd():
         for line in installation:
             alone.type_in_tree(line)
         alone.type("nodedefine n1")
-        expect_needed_at_boot(alone, alone, "collectived-etcd.socket", "mask")
+        alone.type("collective status --wait --timeout 60 && systemctl mask collectived-etcd.socket")
+        assert "systemctl unmask collectived-etcd.socket" in alone.login("collective status --wait --timeout 0")[1]
 
 
 @pytest.fixture(name="machines")
