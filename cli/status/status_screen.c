@@ -87,8 +87,11 @@ static bool begins_with_place(const char *text)
 	size_t word = strcspn(text, " ");
 	size_t len = clause_len(text);
 
-	return text[len] && (len < word || (text_starts(text + word, " members (") &&
-						   len == strcspn(text, ")") + 1));
+	if (!text[len])
+		return false;
+	if (text_starts(text + word, " members ("))
+		return len == strcspn(text, ")") + 1;
+	return len < word;
 }
 
 /* The summary follows a colon. So where it repeats a finding, the details are left to that finding. The caller frees the
