@@ -148,7 +148,7 @@ char *order_text(const struct order *order)
 	if (rc == 0 && *order->by)
 		rc = buf_printf(&b, "%son %s", b.len ? " " : "", order->by);
 	if (order->at && rc == 0)
-		rc = buf_printf(&b, "%sat %s", b.len ? " " : "", num_format_utc(order->at, when));
+		rc = buf_printf(&b, "%sat %s", b.len ? " " : "", num_format_local(order->at, when));
 	if (rc == 0 && *order->reason)
 		rc = buf_printf(&b, "%s%s", b.len ? ": " : "", order->reason);
 	if (rc < 0)

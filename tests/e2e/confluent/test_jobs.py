@@ -115,7 +115,7 @@ def test_a_drain_outlasts_a_stop(world):
     mgt1, _ = world.collective(2)
     drain = "drain", "mgt2", "--reason", "bad DIMM"
     stop = "drain", "mgt2", "--stop", "--timeout", "1m", "--reason", "reboot"
-    drained = r"mgt2 is being drained \(by root on mgt1 at \S+ \S+ UTC: bad DIMM\)"
+    drained = r"mgt2 is being drained \(by root on mgt1 at \S+ \S+ \S+: bad DIMM\)"
 
     def finding():
         return "".join(row["text"] for row in mgt1.ask("status")["findings"] if row["id"] == "draining")

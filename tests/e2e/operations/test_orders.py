@@ -59,7 +59,7 @@ def test_a_pause_is_told_by_every_member_until_it_ends(world):
     again = mgt2.collective("pause")
     assert again.rc == 1 and again.out == ""
     assert re.fullmatch(r"automatic moves are already paused \(by root on mgt1 at "
-                        rf"{WHEN} UTC: the switch of row 3 is replaced\)\n", again.err), again
+                        rf"{WHEN} \S+: the switch of row 3 is replaced\)\n", again.err), again
     answer = mgt2.collective("resume")
     assert (answer.rc, answer.out, answer.err) == (0, "Automatic moves are resumed\n", "")
     assert world.etcd.get(world.key("pause")) is None

@@ -119,7 +119,7 @@ def test_a_drain_moves_the_nodes_and_keeps_them_away(trio):
     assert "new firmware" in history and "mgt2" in history
     answer = trio.ok("drain", "mgt2")
     assert re.fullmatch(r"mgt2 is drained: it has no nodes; that was ordered already by root on "
-                        r"mgt1 at \S+ \S+ UTC: new firmware\n", answer.out), answer
+                        r"mgt1 at \S+ \S+ \S+: new firmware\n", answer.out), answer
     # beside it there may be what else needs attention in the collective that these tests share
     assert re.search(r"^mgt2 is being drained \(since .* by root on mgt1: new firmware\); "
                      r"to end the drain: collective undrain mgt2$", trio.ok("show").err, re.MULTILINE)
