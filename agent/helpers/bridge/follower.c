@@ -18,6 +18,7 @@
 #include "conf/conf.h"
 #include "io/loop.h"
 #include "io/stream.h"
+#include "wire/service_cfg.h"
 
 #define KEEPALIVE    (5 * USEC_PER_SEC)
 #define ASK_TIMEOUT  (60 * USEC_PER_SEC)
@@ -300,22 +301,37 @@ static void follower_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 
 /* ---- life ---- */
 
+/* A load replaces all of confluent's globals, also the folder of logs that it has read at its start. */
+static json *follower_globals(const struct bridge *b)
+{
+	CLEANUP(freep) char *logs = NULL;
+	json *globals = json_new_object();
+	struct err err = {""};
+
+	if (b->uuid)
+		json_set_str(globals, "confluent_uuid", b->uuid);
+	if (service_cfg_read_logs(b->conf->hardware.folder, &logs, &err) < 0)
+		log_warning("bridge", "confluent will log consoles to its default folder: %s",
+			err.text);
+	else if (logs)
+		json_set_str(globals, "logdirectory", logs);
+	return globals;
+}
+
 static int follower_send_database(struct follower *f)
 {
 	const struct bridge *b = f->b;
 	CLEANUP(secret_freep) char *key = xasprintf("*unencrypted:%s", b->master_key);
-	json *keys = json_new_object(), *globals = json_new_object(), *size = json_new_object();
+	json *keys = json_new_object(), *size = json_new_object();
 	struct buf database = BUF_INIT(DATABASE_MAX);
 	int rc = mirror_load(b->mirror, b->failed_loads >= FAILED_LOADS_MAX, &database);
 
 	json_set_str(keys, "cryptkey", key);
-	if (b->uuid)
-		json_set_str(globals, "confluent_uuid", b->uuid);
 	json_set_number(size, "txcount", 0);
 	json_set_number(size, "dbsize", (int64_t)database.len);
 	message_send(f->stream, keys, -1);
 	message_send(f->stream, mirror_members(b->mirror), -1);
-	message_send(f->stream, globals, -1);
+	message_send(f->stream, follower_globals(b), -1);
 	message_send(f->stream, size, -1);
 	if (rc == 0)
 		rc = stream_send(f->stream, database.data, database.len);

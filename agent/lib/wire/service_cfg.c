@@ -98,3 +98,21 @@ int service_cfg_read(
 		*ret = service_cfg_find(text, "[DEFAULT]", option);
 	return 0;
 }
+
+int service_cfg_read_logs(const char *folder, char **ret, struct err *err)
+{
+	CLEANUP(freep) char *path = NULL;
+	char shown[TEXT_PRINTABLE_MAX];
+	const int rc = service_cfg_read(folder, "[globals]", "logdirectory", &path, err);
+
+	if (rc < 0)
+		return rc;
+	/* Confluent would interpolate a percent sign. */
+	if (path && (*path != '/' || strchr(path, '%')))
+		return err_set(err, -EINVAL,
+			"invalid logdirectory '%s' in %s/" SERVICE_CFG
+			": use an absolute path without %%",
+			text_printable(path, strlen(path), shown), folder);
+	*ret = TAKE(path);
+	return 0;
+}

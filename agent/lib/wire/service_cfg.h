@@ -34,5 +34,7 @@ bool service_line_sets(const struct service_line *line, const char *header, cons
  * which is NULL if the file or the option is missing. */
 int service_cfg_read(const char *folder, const char *header, const char *option, char **ret,
 	struct err *err) MUST_CHECK;
+/* The same for `logdirectory`. -EINVAL: only confluent can tell which folder that is. */
+int service_cfg_read_logs(const char *folder, char **ret, struct err *err) MUST_CHECK;
 
 #endif
