@@ -65,7 +65,7 @@ struct http_options {
 	usec_t timeout;		    /* for the whole request; 0: none (streams) */
 	usec_t connect_timeout;	    /* resolving, connecting, TLS; 0: 10 s */
 	size_t max_body;  /* limit of the body; of a stream: of the part not yet delivered */
-	const char *pool; /* connection pool, at most 8; NULL: "main" */
+	const char *pool; /* connection pool, a constant name; NULL: "main" */
 	bool fresh;	  /* look the host name up again, because its address may have changed */
 	/* Use a new connection. If an open one ends before the answer begins, libcurl sends the
 	 * request again, though the server may have carried it out. */

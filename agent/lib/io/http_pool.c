@@ -193,7 +193,6 @@ static int http_pool_new(struct http_pool **ret, struct loop *loop, const char *
 int http_pool_get(struct http_pool **ret, struct list *pools, struct loop *loop, const char *name,
 	struct loop_defer *collect, struct err *err)
 {
-	unsigned count = 0;
 	struct http_pool *pool;
 	int rc;
 
@@ -204,12 +203,7 @@ int http_pool_get(struct http_pool **ret, struct list *pools, struct loop *loop,
 			*ret = pool;
 			return 0;
 		}
-		count++;
 	}
-	if (count >= HTTP_POOLS_MAX)
-		return err_set(err, -ENOSPC,
-			"cannot create connection pool '%s': limit of %d reached", name,
-			HTTP_POOLS_MAX);
 	rc = http_pool_new(&pool, loop, name, collect, err);
 	if (rc < 0)
 		return rc;

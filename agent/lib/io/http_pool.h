@@ -28,10 +28,8 @@ struct http_pool {
 	struct loop_defer *collect;
 };
 
-#define HTTP_POOLS_MAX 8 /* not counting retired ones */
-
-/* Returns the pool of that name that still accepts requests, or creates one. -ENOSPC: there are
- * HTTP_POOLS_MAX already. */
+/* Returns the pool of that name that still accepts requests, or creates one. Names are constants
+ * of the program, so their number needs no limit. */
 int http_pool_get(struct http_pool **ret, struct list *pools, struct loop *loop, const char *name,
 	struct loop_defer *collect, struct err *err) MUST_CHECK;
 /* Makes new requests use new pools and connections. Requests under way keep their connection. */

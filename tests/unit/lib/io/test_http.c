@@ -415,6 +415,19 @@ START_TEST(a_second_burst_needs_no_new_connection)
 }
 END_TEST
 
+START_TEST(earlier_pools_never_keep_a_request_from_a_new_one)
+{
+	for (int i = 0; i < MAX_REPLIES; i++) {
+		char number[16];
+
+		snprintf(number, sizeof(number), "%02d", i + 1);
+		send_to(i, "/who", number);
+		run_until(1);
+		check_ok(i, number);
+	}
+}
+END_TEST
+
 START_TEST(forgotten_connections_are_not_used_again_but_finish_what_is_under_way)
 {
 	send_to(0, "/who", NULL);
@@ -505,6 +518,7 @@ static Suite *io_http_suite(void)
 	tcase_add_test(tc, a_post_is_answered_with_status_type_and_body);
 	tcase_add_test(tc, an_error_status_is_an_answer);
 	tcase_add_test(tc, a_pool_reuses_its_connection_and_shares_it_with_no_other);
+	tcase_add_test(tc, earlier_pools_never_keep_a_request_from_a_new_one);
 	tcase_add_test(tc, a_second_burst_needs_no_new_connection);
 	tcase_add_test(tc, forgotten_connections_are_not_used_again_but_finish_what_is_under_way);
 	tcase_add_test(tc, a_kept_connection_that_the_server_closed_is_replaced);

@@ -203,25 +203,6 @@ START_TEST(unsupported_urls_are_refused)
 }
 END_TEST
 
-START_TEST(the_number_of_pools_is_limited)
-{
-	char url[128];
-	struct http_options options = options_for("/who", url);
-	struct http_request *request;
-	struct err err = {0};
-	char pool[16];
-
-	for (int i = 0; i < 8; i++) {
-		snprintf(pool, sizeof(pool), "pool%d", i);
-		send_to(i, "/who", pool);
-	}
-	options.pool = "one too many";
-	ck_assert_int_eq(http_send(&request, http, &options, &err), -ENOSPC);
-	ck_assert_ptr_nonnull(strstr(err.text, "one too many"));
-	run_until(8);
-}
-END_TEST
-
 TCase *http_failures_case(void)
 {
 	TCase *tc = tcase_create("failures");
@@ -241,6 +222,5 @@ TCase *http_failures_case(void)
 	tcase_add_test(tc, everything_may_be_freed_in_a_completion);
 	tcase_add_test(tc, everything_may_be_freed_while_a_stream_is_read);
 	tcase_add_test(tc, unsupported_urls_are_refused);
-	tcase_add_test(tc, the_number_of_pools_is_limited);
 	return tc;
 }
