@@ -9,7 +9,7 @@
 #include "base/text.h"
 
 #define LOG_LINE_MAX	 2048
-#define LOG_MODULES_MAX	 32
+#define LOG_MODULES_MAX	 64 /* more than `collective log` accepts */
 #define LOG_MODULE_NAME	 16
 #define LOG_LIMIT_PERIOD (60 * USEC_PER_SEC)
 
