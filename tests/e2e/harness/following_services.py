@@ -84,8 +84,8 @@ class FollowingServices(Services):
         server = self.server
         os.makedirs(os.path.dirname(self.socket), exist_ok=True)
         self.processes[CONFLUENT] = Service("confluent", [
-            sys.executable, "-m", "harness.follower", self.socket, server.config_dir, str(PORT), str(server.port),
-            "3.15.6"], cwd=pathlib.Path(__file__).parents[1])
+            *self.enter_network, sys.executable, "-m", "harness.follower", self.socket, server.config_dir, str(PORT),
+            str(server.port), "3.15.6"], cwd=pathlib.Path(__file__).parents[1])
         self.group.add(self.processes[CONFLUENT])
         wait_until(lambda: self.control("state")["following"], 60, "confluent to follow")
         # confluent writes its list of members when it has loaded the database

@@ -132,7 +132,13 @@ class Migrating(BuiltIn):
 
     def make_cluster(self, site):
         self.cleanup, self.built_in = site.cleanup, super().make_cluster(site)
+        if site.wire:
+            self.arguments["make"] = lambda cluster, name: WireEtcd(cluster, name, site.wire.host(name))
         return self.new_external() if self.begins_external else self.built_in
+
+    def wait_grown(self, site, size):
+        if site.cluster is self.built_in:
+            super().wait_grown(site, size)
 
     def new_external(self):
         # An etcd below the site's folder would count as a built-in one.
@@ -153,6 +159,7 @@ class Migrating(BuiltIn):
         member.config["etcd"].pop("endpoints", None)
         member.config["etcd"].pop("allow_loopback", None)
         if external:
-            member.config["etcd"].update(endpoints=[external.members[0].url], allow_loopback=True)
+            etcd = external.members[0]
+            member.config["etcd"].update(endpoints=[etcd.member_url if member.host else etcd.url], allow_loopback=True)
             member.use_etcd(external)
         member.write_config()

@@ -81,7 +81,8 @@ class Services:
         self.namespace = Process("mount namespace", [
             "unshare", "--mount", "sh", "-euc", MOUNT, "sh", server.home, data_folder(server.command)])
         self.namespace.wait_for_line("mounted", 30)
-        server.enter = ["nsenter", "--mount", f"--target={self.namespace.pid}"]
+        self.enter_network = server.enter
+        server.enter = [*server.enter, "nsenter", "--mount", f"--target={self.namespace.pid}"]
         server.env["PATH"] = self._path("tools") + os.pathsep + os.environ["PATH"]
         self.listener = socketserver.UnixStreamServer(self._path("run/systemctl.sock"), Systemctl)
         self.listener.services = self
