@@ -44,7 +44,7 @@ class Administrator:
         self.heads = list(self.site.agents)
         self.members = list(self.heads)
         self.done = []
-        self.backups = []  # (what `restore` takes, the secret in it)
+        self.backups = []  # (path, the secret in it, the member that made it if it is a snapshot)
         self.paused = False
         self.drained = self.guest = self.services = self.secret = None
         self.set_secret(self.heads[0])
@@ -139,21 +139,25 @@ class Administrator:
     def dump(self, member):
         path = str(self.folder / f"dump{len(self.done)}")
         collective(member, "dump", path, self.random.choice(["--skipkeys", "--unprotected"]))
-        self.backups.append((path, self.secret))
+        self.backups.append((path, self.secret, None))
 
     def snapshot(self, member):
         if not self.built_in:
             self.migrate(member)
             self.verify()
         made = json.loads(collective(member, "snapshot", "--json").out)["made"]
-        self.backups.append((made, self.secret))
+        self.backups.append((member.etcd_path("snapshots", made), self.secret, member))
 
     def restore(self, member):
         if not self.backups:
             self.dump(member)
         self.set_secret(member)
-        # Older snapshots may have made room for newer ones.
-        source, self.secret = self.random.choice(self.backups[-3:])
+        source, self.secret, maker = self.random.choice(self.backups)
+        if maker and self.built_in:
+            source = os.path.basename(source)
+        elif maker:
+            # With an external etcd there is no list of snapshots, so the file is restored where it lies.
+            member = maker
         how = self.random.choice([["--merge"], ["--replace"], ["--only", "n1"]])
         collective(member, "restore", source, *how, "--keep-managers", "--yes")
 
