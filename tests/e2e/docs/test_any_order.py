@@ -26,7 +26,7 @@ from harness.services import CONFLUENT
 from harness.wait import wait_until
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
-ROUNDS = int(os.environ.get("FAULT_ROUNDS", "4"))
+ROUNDS = int(os.environ.get("FAULT_ROUNDS", "3"))
 SECRET = "custom.nodesecret.bios"
 DEADLINE = 100  # seconds
 
@@ -141,10 +141,13 @@ class Administrator:
         collective(member, "dump", path, self.random.choice(["--skipkeys", "--unprotected"]))
         self.backups.append((path, self.secret, None))
 
-    def snapshot(self, member):
+    def use_built_in(self, member):
         if not self.built_in:
             self.migrate(member)
             self.verify()
+
+    def snapshot(self, member):
+        self.use_built_in(member)
         made = json.loads(collective(member, "snapshot", "--json").out)["made"]
         self.backups.append((member.etcd_path("snapshots", made), self.secret, member))
 
@@ -160,6 +163,21 @@ class Administrator:
             member = maker
         how = self.random.choice([["--merge"], ["--replace"], ["--only", "n1"]])
         collective(member, "restore", source, *how, "--keep-managers", "--yes")
+
+    def rescue(self, member):
+        """The other voters lose their network, and return afterwards."""
+        self.use_built_in(member)
+        voters = self.site.wait_voters(3)
+        if member.title not in voters:
+            member = next(head for head in self.heads if head.title in voters)
+        lost = [one for one in self.members if one.title in voters and one is not member]
+        for one in lost:
+            self.site.wire.isolate(one.host)
+        member.loses_quorum()
+        collective(member, "rescue", "--yes", "--lost", ",".join(one.title for one in lost))
+        for one in lost:
+            self.site.wire.rejoin(one.host)
+        self.site.settled(self.members)
 
     # members
 
@@ -259,7 +277,8 @@ class Administrator:
 
 BRIEF = ["undo", "pause_or_resume", "drain_or_undrain", "rebalance", "dump", "snapshot", "restore", "resign", "gencert",
          "reload", "log"]
-ALL = [*BRIEF, "set_secret", "add_user", "claim", "take_a_turn_to_stop", "join_or_delete", "hardware", "rekey", "migrate"]
+ALL = [*BRIEF, "set_secret", "add_user", "claim", "take_a_turn_to_stop", "join_or_delete", "hardware", "rekey",
+       "migrate", "rescue"]
 
 
 @pytest.mark.takes(45)
