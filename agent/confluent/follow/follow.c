@@ -279,7 +279,8 @@ int64_t follow_progress(const struct follow *f)
 /* Confluent is behind from when a sample is late until one arrives in time. */
 static void follow_time_sample(struct follow *f, usec_t now)
 {
-	bool arrived = follow_progress(f) >= f->sample;
+	/* After a migration or a rescue, the sample may be a higher revision of the former etcd. */
+	bool arrived = follow_progress(f) >= MIN(f->sample, f->facts.cached);
 	bool late = f->sample && now >= f->sampled_at + f->facts.ttl;
 
 	if (arrived ? f->behind && !late : !f->behind && late) {
