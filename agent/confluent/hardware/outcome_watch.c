@@ -97,10 +97,13 @@ static bool resource_needs_bmc(const char *resource)
 	return false;
 }
 
-/* 502 is a refused login, and 504 a timeout. 500 may also be a feature that the BMC lacks, but each one has power. */
-static bool code_is_failure(int64_t code, const char *resource)
+/* 502 is a refused login, and 504 a timeout. 500 is an error of the resolver or the network if it has an errno. Otherwise it
+ * may be a feature that the BMC lacks, but each one has power. */
+static bool error_is_failure(int64_t code, const char *error, const char *resource)
 {
-	return code == 502 || code == 504 || (code == 500 && text_starts(resource, "/power/state"));
+	if (code == 500)
+		return strstr(error, "[Errno ") || text_starts(resource, "/power/state");
+	return code == 502 || code == 504;
 }
 
 static void watch_note_answer(
@@ -115,7 +118,7 @@ static void watch_note_answer(
 	if (!db || !db_node_find(db, node, &number))
 		return;
 	if (error && (json_i64(answer, "errorcode", &code, NULL) < 0 ||
-			     !code_is_failure(code, resource)))
+			     !error_is_failure(code, error, resource)))
 		return;
 	if (watch_counts_node(w, db, number)) {
 		outcomes_note_request(w->outcomes, node, error, now);

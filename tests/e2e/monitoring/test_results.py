@@ -58,6 +58,21 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
 
 
 @pytest.mark.confluent
+@pytest.mark.real_confluent
+@pytest.mark.takes(90)
+def test_a_dead_resolver_is_reported_in_confluents_words(new_site):
+    site = results.start(new_site)
+    mgt1, mgt2, _ = site.servers
+    mgt2.system.names.close()
+    site.run("nodeattrib n2,n5 custom.bmc={node}-bmc")
+    site.serving()
+    errors = results.power_errors(mgt1)
+    assert sorted(errors) == ["n2", "n5"]
+    assert wait_finding(mgt1.agent, "nodes_failing", "mgt2")["text"].endswith(errors["n2"])
+    site.seen(mgt1.agent.collective("status").out)
+
+
+@pytest.mark.confluent
 @pytest.mark.takes(70)
 def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
     site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"})
