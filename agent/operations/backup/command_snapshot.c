@@ -414,12 +414,21 @@ static void order_make(struct snapshot_order *o)
 
 /* ---- the command ---- */
 
+/* The members keep their snapshots after a migration to an external etcd. */
+static bool order_lists_former(const struct command *cmd)
+{
+	const struct snapshot_order *o = cmd->work;
+	const struct bundle *bundle = cmd->env->rt->identity->bundle;
+
+	return o->list && !bundle->own_etcd && bundle->epoch;
+}
+
 static void order_go(struct command *cmd)
 {
 	struct snapshot_order *o = cmd->work;
 	struct member *member = cmd->env->parts->member;
 
-	if (!cmd->env->parts->peers || !cmd->env->parts->cluster) {
+	if (!cmd->env->parts->peers || (!cmd->env->parts->cluster && !order_lists_former(cmd))) {
 		command_fail(cmd, "the built-in etcd is being replaced: try again later");
 	} else if (!o->list && !o->without_quorum && !member_quorum(member)) {
 		command_fail(cmd,
@@ -474,7 +483,7 @@ void command_snapshot(struct command *cmd, const json *message)
 	if (rc == 0 && !cmd->env->parts->member)
 		rc = err_set(
 			&err, -ENOENT, "this server has no database yet, so it has no snapshots");
-	if (rc == 0 && !rt->identity->bundle->own_etcd)
+	if (rc == 0 && !rt->identity->bundle->own_etcd && !order_lists_former(cmd))
 		rc = err_set(&err, -ENOTSUP,
 			"this collective uses an external etcd and keeps no snapshots of it: make "
 			"one with collective etcdctl snapshot save FILE, or use collective dump");

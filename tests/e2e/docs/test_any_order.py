@@ -44,7 +44,7 @@ class Administrator:
         self.heads = list(self.site.agents)
         self.members = list(self.heads)
         self.done = []
-        self.backups = []  # (path, the secret in it, the member that made it if it is a snapshot)
+        self.backups = []  # (what `restore` takes, the secret in it)
         self.paused = False
         self.drained = self.guest = self.services = self.secret = None
         self.set_secret(self.heads[0])
@@ -139,7 +139,7 @@ class Administrator:
     def dump(self, member):
         path = str(self.folder / f"dump{len(self.done)}")
         collective(member, "dump", path, self.random.choice(["--skipkeys", "--unprotected"]))
-        self.backups.append((path, self.secret, None))
+        self.backups.append((path, self.secret))
 
     def use_built_in(self, member):
         if not self.built_in:
@@ -149,18 +149,13 @@ class Administrator:
     def snapshot(self, member):
         self.use_built_in(member)
         made = json.loads(collective(member, "snapshot", "--json").out)["made"]
-        self.backups.append((member.etcd_path("snapshots", made), self.secret, member))
+        self.backups.append((made, self.secret))
 
     def restore(self, member):
         if not self.backups:
             self.dump(member)
         self.set_secret(member)
-        source, self.secret, maker = self.random.choice(self.backups)
-        if maker and self.built_in:
-            source = os.path.basename(source)
-        elif maker:
-            # With an external etcd there is no list of snapshots, so the file is restored where it lies.
-            member = maker
+        source, self.secret = self.random.choice(self.backups)
         how = self.random.choice([["--merge"], ["--replace"], ["--only", "n1"]])
         collective(member, "restore", source, *how, "--keep-managers", "--yes")
 
@@ -290,6 +285,14 @@ def test_a_short_sequence_of_operations_works(new_site, request, tmp_path):
         admin.play(operation, admin.site.settled(admin.members))
     for operation in admin.random.sample(BRIEF, len(BRIEF)):
         admin.play(operation, admin.random.choice(admin.heads))
+
+
+@pytest.mark.takes(40)
+def test_a_snapshot_is_restored_by_its_name_after_a_migration(new_site, request, tmp_path):
+    admin = Administrator(new_site, request, tmp_path, external=False)
+    admin.backups.clear()
+    for number, operation in enumerate(("set_secret", "snapshot", "set_secret", "migrate", "restore", "restore")):
+        admin.play(operation, admin.heads[number % 3])
 
 
 @pytest.mark.takes(500)
