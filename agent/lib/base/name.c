@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 
-/* Letters, digits, '.', '-' and '_', a letter or digit first. */
+/* Letters, digits, '.', '-' and '_', but no '.' or '-' first. */
 static bool name_has_form(const char *name, size_t max)
 {
 	size_t len = 0;
@@ -15,12 +15,13 @@ static bool name_has_form(const char *name, size_t max)
 		if (++len > max)
 			return false;
 	}
-	return text_is_alnum(*name) && !name[len];
+	return (text_is_alnum(*name) || *name == '_') && !name[len];
 }
 
 bool name_valid(const char *name)
 {
-	return name_has_form(name, NAME_MAX_LEN) && text_is_alnum(name[strlen(name) - 1]);
+	return name_has_form(name, NAME_MAX_LEN) && text_is_alnum(*name) &&
+	       text_is_alnum(name[strlen(name) - 1]);
 }
 
 int name_check(const char *name, struct err *err)
@@ -49,8 +50,8 @@ int name_object_check(const char *name, const char *kind, struct err *err)
 	if (name_object_valid(name))
 		return 0;
 	return err_set(err, -EINVAL,
-		"\"%s\" is not a valid %s name (letters, digits, '-', '_' and '.', a letter or "
-		"digit first, at most %d characters)",
+		"\"%s\" is not a valid %s name (letters, digits, '-', '_' and '.', no '-' or "
+		"'.' first, at most %d characters)",
 		text_printable(name, strlen(name), shown), kind, NAME_OBJECT_MAX);
 }
 

@@ -5,7 +5,7 @@
  * letter or digit. Such a name is safe in an etcd key, a file name, a certificate, a noderange and
  * a token, where '@' ends it.
  *
- * Nodes and groups: up to 255 letters, digits, '-', '_' and '.', the first one a letter or digit.
+ * Nodes and groups: up to 255 letters, digits, '-', '_' and '.', the first one neither '-' nor '.'.
  */
 #ifndef BASE_NAME_H
 #define BASE_NAME_H

@@ -397,6 +397,9 @@ int attribute_check_value(
 		return err_wrap(err, rc, "Attribute %s", name);
 	if (!attribute_restricted(attribute) || len == 0)
 		return 0;
+	/* xCAT brings plugins such as xcatkvm. Confluent takes them for a new node, but does not list them. */
+	if (text_eq(name, "console.method") && text_starts(value, "xcat"))
+		return 0;
 	if (attribute->values == ATTRIBUTE_ONE_OF)
 		return is_accepted(attribute, value, len)
 			       ? 0

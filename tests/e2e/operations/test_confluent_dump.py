@@ -247,7 +247,7 @@ def test_a_following_confluent_takes_what_was_imported(new_site, each_etcd, fold
         state = server.state()
         roles = {name: one["role"] for kind in ("users", "usergroups") for name, one in state[kind].items()}
         assert roles == {"alice": "Stub", "jürgen": "Stub", "CORP\\hpc-admins": "Operator", "CORP/hpc users": "Monitor"}
-        assert set(state["nodes"]) >= {"n1", "n2", "n3", "sw_1", "sw_1-2", "x_spare", "z1"}
+        assert set(state["nodes"]) >= {"n1", "n2", "n3", "sw_1", "sw_1-2", "_spare", "z1"}
         return True
 
     wait_until(has_all, DEADLINE, "confluent to have the nodes and accounts")

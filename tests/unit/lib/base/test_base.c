@@ -156,7 +156,7 @@ END_TEST
 START_TEST(nodes_and_groups_have_plain_names)
 {
 	static const char *const bad[] = {
-		"", "-n", ".n", "_n", "a,b", "a b", "a/b", "n\n", "n{", "n#", "\xc3\xa4", "a:b"};
+		"", "-n", ".n", "a,b", "a b", "a/b", "n\n", "n{", "n#", "\xc3\xa4", "a:b"};
 	char name[NAME_OBJECT_MAX + 2];
 	struct err err;
 
@@ -164,6 +164,7 @@ START_TEST(nodes_and_groups_have_plain_names)
 		ck_assert_msg(!name_object_valid(bad[i]), "%s", bad[i]);
 	ck_assert(name_object_valid("n1") && name_object_valid("1"));
 	ck_assert(name_object_valid("r1-u2_x.cluster.site"));
+	ck_assert(name_object_valid("__mgmtnode") && !name_valid("_mgt1"));
 	memset(name, 'a', sizeof(name));
 	name[NAME_OBJECT_MAX + 1] = '\0';
 	ck_assert(!name_object_valid(name));
@@ -172,8 +173,8 @@ START_TEST(nodes_and_groups_have_plain_names)
 	ck_assert_int_eq(name_object_check("n1", "node", &err), 0);
 	ck_assert_int_eq(name_object_check("g#\n1", "group", &err), -EINVAL);
 	ck_assert_str_eq(err.text,
-		"\"g#?1\" is not a valid group name (letters, digits, '-', '_' and '.', a letter "
-		"or digit first, at most 255 characters)");
+		"\"g#?1\" is not a valid group name (letters, digits, '-', '_' and '.', no '-' "
+		"or '.' first, at most 255 characters)");
 }
 END_TEST
 

@@ -91,7 +91,7 @@ START_TEST(the_list_of_groups_is_kept_as_typed)
 	ck_assert_int_eq(test_put_err(db, "nodes/n1/groups", "a,b#,a", &err), -EINVAL);
 	ck_assert_str_eq(err.text,
 		"nodes/n1/groups: \"b#\" is not a valid group name (letters, digits, '-', '_' and "
-		"'.', a letter or digit first, at most 255 characters); the group is ignored");
+		"'.', no '-' or '.' first, at most 255 characters); the group is ignored");
 	ck_assert_str_eq(test_groups_of(db, "n1"), "a,everything");
 	ck_assert_uint_eq(db_invalid(db), 1);
 	ck_assert_uint_eq(db_keys(db), 2);
@@ -189,7 +189,7 @@ static const struct {
 		"characters"},
 	{"nodes/n#/info.note", "x",
 		"nodes/n#/info.note: \"n#\" is not a valid node name (letters, digits, '-', '_' "
-		"and '.', a letter or digit first, at most 255 characters)"},
+		"and '.', no '-' or '.' first, at most 255 characters)"},
 	{"nodes/n1/a/b", "x",
 		"nodes/n1/a/b: unknown attribute a/b (nodeattributes(5) lists them; any name that "
 		"begins with custom. may be used)"},

@@ -16,7 +16,7 @@
 #include "tests/unit/logic/plan/plan_rig.h"
 
 #define NAME_RULE                                                                                  \
-	" (letters, digits, '-', '_' and '.', a letter or digit first, at most 255 characters)"
+	" (letters, digits, '-', '_' and '.', no '-' or '.' first, at most 255 characters)"
 
 static void value(struct backup *b, const char *name, const char *text)
 {
