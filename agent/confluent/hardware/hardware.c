@@ -298,6 +298,13 @@ const char *hardware_error(const struct hardware *hardware)
 	return error ? error : hardware_impairment(hardware);
 }
 
+bool hardware_only_lacks_logs(const struct hardware *hardware)
+{
+	const char *error = hardware_error(hardware);
+
+	return error && error == hardware_outcomes(hardware)->logs_error;
+}
+
 const char *hardware_version(const struct hardware *hardware)
 {
 	return program_version(hardware->program);

@@ -385,28 +385,31 @@ static void node_scan_note_named(
 	s->named.unmanaged += !managed;
 }
 
-static void node_scan_note_broken(struct node_scan *s, const struct scan_node *node)
+struct evaluated {
+	struct node_scan *scan;
+	const struct scan_node *node;
+};
+
+/* Counts the node, and stops, at its first attribute for hardware that does not evaluate. */
+static bool node_scan_on_attribute(const char *name, const struct db_value *value, void *arg)
 {
-	static const char *const attributes[] = {"hardwaremanagement.manager",
-		"hardwaremanagement.method", "hardwaremanagement.port", "console.method",
-		"enclosure.manager", "enclosure.bay", "power.pdu", "power.outlet"};
+	const struct evaluated *e = arg;
+	struct node_scan *s = e->scan;
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	struct err err = {""};
+	struct err err;
 
-	for (size_t i = 0; i < ARRAY_SIZE(attributes); i++) {
-		struct db_value value;
-
-		if (!db_node_value(s->db, node->number, attributes[i], &value) ||
-			value.kind == DB_PLAIN ||
-			db_node_text(s->db, node->number, &value, &text, &err) >= 0)
-			continue;
-		if (s->gaps.broken++ == 0) {
-			s->gaps.first_broken = xstrdup(node->name);
-			s->gaps.why_broken =
-				xasprintf("%s of %s (%s)", attributes[i], node->name, err.text);
-		}
-		return;
+	if (value->kind != DB_EXPRESSION && value->kind != DB_BROKEN)
+		return true;
+	if (!text_starts(name, "hardwaremanagement.") && !text_starts(name, "console.") &&
+		!text_starts(name, "enclosure.") && !text_starts(name, "power."))
+		return true;
+	if (db_node_text(s->db, e->node->number, value, &text, &err) != -EINVAL)
+		return true;
+	if (s->gaps.broken++ == 0) {
+		s->gaps.first_broken = xstrdup(e->node->name);
+		s->gaps.why_broken = xasprintf("%s of %s (%s)", name, e->node->name, err.text);
 	}
+	return false;
 }
 
 static void node_scan_note_gaps(struct node_scan *s, const struct scan_node *node)
@@ -452,7 +455,8 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	node->name = xstrdup(db_node_name(s->db, node->number));
 	if (s->options.gaps) {
 		node_scan_note_gaps(s, node);
-		node_scan_note_broken(s, node);
+		db_node_each(
+			s->db, node->number, node_scan_on_attribute, &(struct evaluated){s, node});
 	}
 	preferred = node_scan_preferred(s, node);
 	if (s->options.named && node_scan_selects(s, node->number))

@@ -68,7 +68,8 @@ static const char *web_obstacle(const struct web *web)
 		return "this member's cache of the database is not current";
 	if (orders_drain(parts->orders, name))
 		return "this member is drained";
-	if (orders_outage(parts->orders, name))
+	/* The members may share the disk of their logs, and a load balancer would then drop them all. */
+	if (orders_outage(parts->orders, name) && !hardware_only_lacks_logs(parts->hardware))
 		return "confluent on this member is out of service";
 	return NULL;
 }

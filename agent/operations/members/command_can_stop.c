@@ -236,10 +236,17 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 		stopping_set_member(&w->facts.etcd, &members[i]);
 	}
 	for (size_t i = 0, n = planner_moves(planner, &moves); i < n; i++) {
-		if (!planner_member(planner, moves[i].from)->active) {
-			members[moves[i].from].gives++;
-			members[moves[i].to].gets++;
-		}
+		const struct planner_member *from = planner_member(planner, moves[i].from);
+		struct stopping_member *to = &members[moves[i].to];
+
+		if (from->active)
+			continue;
+		members[moves[i].from].gives++;
+		to->gets++;
+		/* If the nodes fail at both, as when the racks have no power, the stop costs nothing. */
+		if (planner_member(planner, moves[i].to)->failing && !from->failing && !to->error &&
+			!w->force)
+			to->error = "most nodes that it has recently tried are failing";
 	}
 	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
 	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);

@@ -21,11 +21,15 @@ def managed(site, server):
     return sorted(node for node, manager in site.managers().items() if manager == server.title)
 
 
-def metrics(server):
+def get(server, path):
     port = int(server.agent.config["status"]["listen"].split(":")[1])
     with server.host.connect(("127.0.0.1", port), 10) as connection:
-        connection.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+        connection.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
         return set(connection.makefile().read().splitlines())
+
+
+def metrics(server):
+    return get(server, "/metrics")
 
 
 def restart_until_ok(site, *servers):
@@ -51,6 +55,10 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
         assert "collective on --here nodepower n2" in finding["remedy"] and "collective drain mgt2" in finding["remedy"]
         assert {"collective_bmcs_tried 2", "collective_bmcs_failed 2"} <= metrics(mgt2)
         holds_for(lambda: managed(site, mgt2) == ["n2", "n5"], DELAY + 2, "mgt2 keeps its nodes")
+        site.run("nodeattrib n3 collective.managercandidates=mgt2,mgt3")
+        refusal = mgt1.agent.collective("status", "--can-stop", "mgt3")
+        assert refusal.rc != 0 and "recently tried are failing" in refusal.out, refusal
+        site.run("nodeattrib n3 -c collective.managercandidates")
         assert mgt1.agent.collective("drain", "mgt3").rc == 0
         assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
     wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
@@ -119,13 +127,14 @@ def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_si
     def refuses():
         results.Logging(site).silent_nodes()
         return "Filesystem full" in str(mgt1.ask("retrieve", "/nodes/"))
-    site = results.start(new_site, hardware={"delay": 20})
+    site = results.start(new_site, hardware={"delay": 20}, status={"listen": f"127.0.0.1:{free_port()}"})
     mgt1, mgt2, mgt3 = site.servers
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2), results.full_log_disk(mgt3):
         wait_until(lambda: len(findings(mgt1.agent, "outage")) == 3, 60, "three outages")
         wait_until(lambda: mgt1.version >= "4" or refuses(), 60, "confluent 3 to notice")
         site.run("nodeattrib n1 info.note=changed")
         shipped.supervise(site, 15)
+        assert all(("ok" in get(one, "/health")) == (one.version >= "4") for one in (mgt1, mgt2))
         assert not any('"failed"' in key.value for key in site.etcd.list(site.key("outages/")))
     assert mgt1.value("n1", "info.note") == "changed" and mgt1.value("n1", "console.method") == "ipmi"
     if mgt1.version < "4":
@@ -152,3 +161,5 @@ def test_an_expression_without_a_value_is_stored_with_a_warning_and_reported(new
     assert "no value for n2: " in warning("nodeattrib r1u1,n2 custom.y={n2}")
     assert warning("nodegroupattrib compute bmc={node}-bmc") == ""
     wait_no_finding(member, "broken_attributes")
+    assert "power.ps1.pdu" in warning("nodeattrib n2 power.ps1.pdu=pdu{rack}")
+    assert "power.ps1.pdu of n2" in wait_finding(member, "broken_attributes")["text"]
