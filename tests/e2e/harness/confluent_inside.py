@@ -56,6 +56,11 @@ def count_loads():
         return events.read().rpartition("service starting")[2].count("Following leader")
 
 
+def count_open_writes():
+    """Confluent keeps the entry of a write that has failed."""
+    return sum(not (one.done() if ASYNCIO else one.ready()) for one in configmanager._pendingchangesets.values())
+
+
 def plain(value):
     if isinstance(value, dict) and "cryptvalue" in value:
         return {"value": configmanager.decrypt_value(value["cryptvalue"])}
@@ -71,7 +76,7 @@ def state():
     handlers = consoleserver._handled_consoles.values()
     return found | {
         "following": is_following(), "loading": manager.connecting.active, "loads": count_loads(),
-        "open_writes": len(configmanager._pendingchangesets), "uuid": configmanager.get_global("confluent_uuid"),
+        "open_writes": count_open_writes(), "uuid": configmanager.get_global("confluent_uuid"),
         "master_key": "*unencrypted:" + base64.b64encode(configmanager._masterkey or b"").decode(),
         "members": configmanager._cfgstore.get("collective", {}),
         "consoles": sorted(one.node for one in handlers if one._console),
