@@ -214,12 +214,12 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 	if (f->lease_end <= f->now || f->bridge.state == BRIDGE_UNREACHABLE ||
 		(f->cached < p->awaited.first && f->now > awaited_deadline(&p->awaited, f->ttl)))
 		p->slow = p->awaited.since ? p->awaited.since - f->now : 0;
+	/* One that has said nothing lately is stalled, not slow: it is killed, or gets REACTION to catch up when it goes on. */
+	if (p->awaited.since && f->bridge.silent && f->now >= f->bridge.silent + PERMIT_SLOW / 2)
+		p->slow = usec_min(p->slow, PERMIT_SLOW - REACTION - (f->now - p->awaited.since));
 	left = usec_max(PERMIT_SLOW - p->slow, PERMIT_PROMPT);
 	if (f->now < p->rest_end || !confluent_is_busy(&f->bridge) ||
 		!permit_due(p, f, awaited_deadline(&p->awaited, left)))
-		return;
-	/* One that has said nothing lately is stalled, not slow: it either catches up at once, or is killed. */
-	if (f->bridge.silent && f->now >= f->bridge.silent + PERMIT_SLOW / 2)
 		return;
 	p->rest_end = f->now + PERMIT_REST;
 	p->slow = p->awaited.since - f->now;

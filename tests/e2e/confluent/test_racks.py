@@ -212,6 +212,7 @@ def test_a_request_for_a_key_kills_nothing_while_all_confluents_hang(new_site):
         assert not any(node.step("key", server, 1) for server in site.servers)
         shipped.supervise(site, HANG + 5)
     wait_until(lambda: node.step("key", site.servers[0]), DEADLINE, "a key")
+    site.serving()
 
 
 @pytest.mark.takes(55)

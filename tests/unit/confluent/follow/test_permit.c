@@ -197,6 +197,23 @@ START_TEST(confluent_3_is_ended_only_if_it_hangs_while_others_wait)
 }
 END_TEST
 
+START_TEST(a_confluent_that_has_stalled_gets_time_to_catch_up)
+{
+	const bool catches_up = _i;
+
+	facts.bridge.silent = facts.now;
+	store_key(ASKER_SELF);
+	ck_assert(!after(2 * PERMIT_SLOW));
+	facts.bridge.silent = 0;
+	ck_assert(!after(S));
+	ck_assert(permit.allow.serving);
+	if (catches_up)
+		facts.bridge.applied = facts.cached;
+	ck_assert(!after(5 * S));
+	ck_assert(permit.allow.serving == catches_up);
+}
+END_TEST
+
 START_TEST(confluent_4_is_ended_if_it_hangs_although_nobody_waits)
 {
 	facts.bridge.needs_watchdog = true;
@@ -450,6 +467,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(
 		tcase, a_new_run_without_a_lease_keeps_what_the_last_one_has_allowed, 0, 2);
 	tcase_add_test(tcase, confluent_3_is_ended_only_if_it_hangs_while_others_wait);
+	tcase_add_loop_test(tcase, a_confluent_that_has_stalled_gets_time_to_catch_up, 0, 2);
 	tcase_add_test(tcase, confluent_4_is_ended_if_it_hangs_although_nobody_waits);
 	tcase_add_loop_test(tcase, a_hang_soon_after_a_kill_is_left_to_the_outage, 0, 2);
 	tcase_add_test(tcase, the_watchdog_waits_for_the_end_of_a_pause);
