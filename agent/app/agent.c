@@ -607,7 +607,7 @@ static bool agent_confluent_follows(void *arg)
 	return agent->parts.hardware && hardware_is_followed(agent->parts.hardware);
 }
 
-static int start_logins(struct agent *agent, struct err *err)
+static void start_logins(struct agent *agent)
 {
 	const struct logins_config config = {
 		.loop = agent->rt.loop,
@@ -619,7 +619,7 @@ static int start_logins(struct agent *agent, struct err *err)
 		.arg = agent,
 	};
 
-	return logins_new(&agent->logins, &config, err);
+	agent->logins = logins_new(&config);
 }
 
 static void agent_on_certificate(void *arg)
@@ -750,10 +750,9 @@ static int start_parts(struct agent *agent, struct err *err)
 	agent->resources = api_resources_new(agent->rt.loop, database_api(agent->database));
 	rc = read_group_new(&agent->read_group, agent->rt.loop, agent->rt.conf, agent_on_read_group,
 		agent, err);
-	if (rc == 0)
-		rc = start_logins(agent, err);
 	if (rc < 0)
 		return rc;
+	start_logins(agent);
 	options.logins = agent->logins;
 	options.read_group = read_group_number(agent->read_group);
 	rc = api_server_new(

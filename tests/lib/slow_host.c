@@ -3,6 +3,8 @@
  * when the thread of the loop uses them.
  *
  *     SLOW_HOST_NAMES   while this file exists, look-ups of users, groups and host names hang
+ *     SLOW_HOST_LDAP    while this file exists, only what "files ldap" would pass to LDAP hangs: the
+ *                       list of a user's groups, and entries that the files lack
  *     SLOW_HOST_DISK    while this file exists, fsync() hangs
  *     SLOW_HOST_WITNESS a line is added to this file for each such call on the thread of the loop
  *     SLOW_HOST_NO_SSSD if set, a missing user or group is ENOENT, as with "files sss" and no sssd
@@ -91,16 +93,24 @@ struct passwd *getpwuid(uid_t uid)
 	return REAL(getpwuid)(uid);
 }
 
-static int without_sssd(int rc, const void *found)
+static int ask_second_source(int rc, const void *found)
 {
+	if (rc == 0 && !found)
+		asked("a second source", "SLOW_HOST_LDAP");
 	return rc == 0 && !found && getenv("SLOW_HOST_NO_SSSD") ? ENOENT : rc;
+}
+
+int getgrouplist(const char *user, gid_t group, gid_t *groups, int *n)
+{
+	asked("getgrouplist", "SLOW_HOST_LDAP");
+	return REAL(getgrouplist)(user, group, groups, n);
 }
 
 int getgrgid_r(gid_t gid, struct group *group, char *buffer, size_t size, struct group **found)
 {
 	int rc = REAL(getgrgid_r)(gid, group, buffer, size, found);
 
-	return without_sssd(rc, *found);
+	return ask_second_source(rc, *found);
 }
 
 int getpwnam_r(
@@ -108,7 +118,7 @@ int getpwnam_r(
 {
 	int rc = REAL(getpwnam_r)(name, entry, buffer, size, found);
 
-	return without_sssd(rc, *found);
+	return ask_second_source(rc, *found);
 }
 
 int getpwuid_r(uid_t uid, struct passwd *entry, char *buffer, size_t size, struct passwd **found)
@@ -117,7 +127,7 @@ int getpwuid_r(uid_t uid, struct passwd *entry, char *buffer, size_t size, struc
 
 	asked("getpwuid_r", "SLOW_HOST_NAMES");
 	rc = REAL(getpwuid_r)(uid, entry, buffer, size, found);
-	return without_sssd(rc, *found);
+	return ask_second_source(rc, *found);
 }
 
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints,

@@ -17,7 +17,7 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "io/loop.h"
-#include "io/worker.h"
+#include "io/worker_pool.h"
 
 #define RULES_FILE "authorization.yaml"
 #define CHANGED	   "/attributes/changed"
@@ -32,7 +32,7 @@
 
 struct logins {
 	struct logins_config config;
-	struct worker *worker;
+	struct worker_pool *workers;
 	struct loop_timer *poll;
 	struct login_lookup *polling;
 	struct api_peer self; /* for whom the poll looks up */
@@ -49,19 +49,23 @@ struct login_lookup {
 	struct worker_job *job;
 	struct loop_timer *timer;
 	usec_t until;
+	bool for_other_member;
 	login_fn *done;
 	void *arg;
 };
+
+/* How much a query reads. Each includes those before it. */
+enum depth { DEPTH_RULES, DEPTH_NAME, DEPTH_GROUP };
 
 /* The work of the thread. */
 struct query {
 	struct login_lookup *lookup; /* for the loop only */
 	char *folder;
 	uid_t uid;
-	bool wants_names;
-	char *user; /* NULL: the uid has no account */
-	char **groups;
-	size_t n_groups;
+	enum depth depth;
+	json *usergroups; /* the names of confluent's */
+	char *user;	  /* NULL: the uid has no account */
+	char *group;	  /* its first one among usergroups; NULL: none */
 	bool owner;
 	struct buf text;
 	struct err unreadable;
@@ -76,19 +80,22 @@ static int query_result(int error)
 	return error == ENOENT ? 0 : -error;
 }
 
-static int query_add_group(struct query *q, gid_t gid)
+static int query_try_group(struct query *q, gid_t gid)
 {
 	CLEANUP(freep) char *space = NULL;
 	struct group group, *found = NULL;
+	const json *name;
 	int rc = ERANGE;
 
 	for (size_t size = 4096; rc == ERANGE && size <= ENTRY_MAX; size *= 4) {
 		space = xrealloc(space, size, 1);
 		rc = getgrgid_r(gid, &group, space, size, &found);
 	}
-	if (found) {
-		q->groups = xgrow(q->groups, q->n_groups, sizeof(*q->groups));
-		q->groups[q->n_groups++] = xstrdup(group.gr_name);
+	json_foreach (name, q->usergroups) {
+		if (found && text_eq(json_text(name), group.gr_name)) {
+			q->group = xstrdup(group.gr_name);
+			break;
+		}
 	}
 	return query_result(rc);
 }
@@ -105,11 +112,18 @@ static int query_names(struct query *q)
 	if (!found || strlen(entry.pw_name) > API_USER_MAX)
 		return rc;
 	q->user = xstrdup(entry.pw_name);
+	if (q->depth < DEPTH_GROUP)
+		return 0;
+	rc = query_try_group(q, entry.pw_gid);
+	if (rc < 0 || q->group)
+		return rc;
 	do
 		gids = xrealloc(gids, (size_t)n, sizeof(*gids));
 	while (getgrouplist(q->user, entry.pw_gid, gids, &n) < 0);
-	for (int i = 0; i < n && rc == 0; i++)
-		rc = query_add_group(q, gids[i]);
+	for (int i = 0; i < n && rc == 0 && !q->group; i++) {
+		if (gids[i] != entry.pw_gid)
+			rc = query_try_group(q, gids[i]);
+	}
 	return rc;
 }
 
@@ -118,16 +132,17 @@ static int query_run(void *data, struct err *err)
 	struct query *q = data;
 	CLEANUP(freep) char *path = file_join(q->folder, RULES_FILE);
 	struct stat st;
-	int rc = file_read(path, &q->text, &q->unreadable);
+	int rc = q->depth >= DEPTH_NAME ? query_names(q) : 0;
 
-	if (rc == 0 || rc == -ENOENT)
-		*q->unreadable.text = '\0';
-	q->owner = stat(q->folder, &st) == 0 && st.st_uid == q->uid;
-	rc = q->wants_names ? query_names(q) : 0;
 	/* not rc, because -EAGAIN would mean that the worker is busy */
 	if (rc < 0)
 		return err_set(err, -EIO, "name service lookup failed for uid %lu (errno %d)",
 			(unsigned long)q->uid, -rc);
+	/* The rules come last, so that a slow name service does not bring back an old file. */
+	rc = file_read(path, &q->text, &q->unreadable);
+	if (rc == 0 || rc == -ENOENT)
+		*q->unreadable.text = '\0';
+	q->owner = stat(q->folder, &st) == 0 && st.st_uid == q->uid;
 	return 0;
 }
 
@@ -135,9 +150,8 @@ static void query_free(void *data)
 {
 	struct query *q = data;
 
-	for (size_t i = 0; i < q->n_groups; i++)
-		free(q->groups[i]);
-	free(q->groups);
+	json_free(q->usergroups);
+	free(q->group);
 	free(q->user);
 	free(q->folder);
 	buf_done(&q->text);
@@ -220,20 +234,37 @@ const char *logins_rules_mistake(const struct logins *l)
 	return *l->mistake.text ? l->mistake.text : NULL;
 }
 
-static void logins_take_names(const struct logins *l, const struct query *q, struct api_peer *peer)
+static void logins_take_names(const struct query *q, struct api_peer *peer)
 {
 	peer->login.named = q->user != NULL;
 	if (q->user)
 		snprintf(peer->user, sizeof(peer->user), "%s", q->user);
-	for (size_t i = 0; i < q->n_groups && !*peer->login.group; i++) {
-		CLEANUP(freep) char *role = logins_role_of(l, ACCOUNT_GROUP, q->groups[i]);
-
-		if (role)
-			snprintf(peer->login.group, sizeof(peer->login.group), "%s", q->groups[i]);
-	}
+	if (q->group)
+		snprintf(peer->login.group, sizeof(peer->login.group), "%s", q->group);
 }
 
 /* ---- lookups ---- */
+
+/* Returns what the decision needs, by what is known of the peer so far. */
+static enum depth lookup_depth(const struct login_lookup *lookup)
+{
+	const struct api_peer *peer = lookup->peer;
+	CLEANUP(freep) char *own = logins_own_role(lookup->logins, peer);
+	CLEANUP(json_freep) json *usergroups = NULL;
+
+	/* The member where a client runs has resolved its names. */
+	if (peer->access == API_FULL || *peer->origin || own)
+		return DEPTH_RULES;
+	if (!peer->login.named || (peer->login.owner && !lookup->for_other_member))
+		return DEPTH_NAME;
+	usergroups = accounts_names(lookup->logins->config.accounts, ACCOUNT_GROUP);
+	return json_first(usergroups) ? DEPTH_GROUP : DEPTH_NAME;
+}
+
+void login_for_other_member(struct login_lookup *lookup)
+{
+	lookup->for_other_member = true;
+}
 
 void login_cancel(struct login_lookup *lookup)
 {
@@ -279,11 +310,42 @@ static void lookup_on_answer(int rc, const char *why, void *arg)
 		peer->login.owner = q->owner && config->follows(config->arg);
 		*peer->login.group = '\0';
 	}
-	if (q->wants_names)
-		logins_take_names(lookup->logins, q, peer);
+	if (q->depth >= DEPTH_NAME)
+		logins_take_names(q, peer);
+	if (lookup_depth(lookup) > q->depth) {
+		loop_timer_after(lookup->timer, 0);
+		return;
+	}
 	role = logins_role(lookup->logins, peer);
 	peer->login.has_role = role != NULL;
 	lookup_end(lookup, NULL);
+}
+
+static void lookup_submit(struct login_lookup *lookup)
+{
+	const struct logins *l = lookup->logins;
+	const enum depth depth = lookup_depth(lookup);
+	/* With the depth in the key, an account whose groups hang can be helped by a role of its own. */
+	CLEANUP(freep)
+	char *key = xasprintf("%lu %d", (unsigned long)lookup->peer->uid, (int)depth);
+	struct err err = {""};
+	struct worker *worker;
+	struct query *q;
+
+	if (worker_pool_get(l->workers, key, &worker, &err) < 0) {
+		lookup_end(lookup, err.text);
+		return;
+	}
+	q = xcalloc(1, sizeof(*q));
+	q->lookup = lookup;
+	q->folder = xstrdup(l->config.conf->hardware.folder);
+	q->uid = lookup->peer->uid;
+	q->depth = depth;
+	if (depth == DEPTH_GROUP)
+		q->usergroups = accounts_names(l->config.accounts, ACCOUNT_GROUP);
+	buf_init(&q->text, RULES_MAX);
+	lookup->job = worker_submit(worker, query_run, q, query_free, lookup_on_answer, q);
+	loop_timer_at(lookup->timer, lookup->until);
 }
 
 static void lookup_on_timer(void *arg)
@@ -293,8 +355,6 @@ static void lookup_on_timer(void *arg)
 	const struct api_peer *peer = lookup->peer;
 	bool starting =
 		peer->access != API_FULL && resource_database_is_starting(l->config.database);
-	CLEANUP(freep) char *own = NULL;
-	struct query *q;
 
 	if (loop_now(l->config.loop) >= lookup->until) {
 		lookup_end(lookup,
@@ -302,20 +362,10 @@ static void lookup_on_timer(void *arg)
 				 : "the name service or confluent's folder is not responding");
 		return;
 	}
-	if (starting) {
+	if (starting)
 		loop_timer_after(lookup->timer, RETRY);
-		return;
-	}
-	own = logins_own_role(l, peer);
-	q = xcalloc(1, sizeof(*q));
-	q->lookup = lookup;
-	q->folder = xstrdup(l->config.conf->hardware.folder);
-	q->uid = peer->uid;
-	/* the member where the client runs has resolved its names */
-	q->wants_names = peer->access != API_FULL && !*peer->origin && !own;
-	buf_init(&q->text, RULES_MAX);
-	lookup->job = worker_submit(l->worker, query_run, q, query_free, lookup_on_answer, q);
-	loop_timer_at(lookup->timer, lookup->until);
+	else
+		lookup_submit(lookup);
 }
 
 struct login_lookup *login_look_up(
@@ -417,21 +467,18 @@ static void logins_on_poll(void *arg)
 	l->polling = login_look_up(l, &l->self, logins_on_polled, l);
 }
 
-int logins_new(struct logins **ret, const struct logins_config *config, struct err *err)
+struct logins *logins_new(const struct logins_config *config)
 {
-	CLEANUP(freep) struct logins *l = xcalloc(1, sizeof(*l));
-	int rc = worker_new(&l->worker, config->loop, err);
+	struct logins *l = xcalloc(1, sizeof(*l));
 
-	if (rc < 0)
-		return rc;
+	l->workers = worker_pool_new(config->loop);
 	l->config = *config;
 	accounts_set_confluent(config->accounts, config->version, config->arg);
 	l->self.access = API_FULL;
 	buf_init(&l->text, 0);
 	l->poll = loop_timer_new(config->loop, "roles", logins_on_poll, l);
 	loop_timer_after(l->poll, 0);
-	*ret = TAKE(l);
-	return 0;
+	return l;
 }
 
 void logins_free(struct logins *l)
@@ -440,7 +487,7 @@ void logins_free(struct logins *l)
 		return;
 	login_cancel(l->polling);
 	loop_timer_free(l->poll);
-	worker_abandon(l->worker);
+	worker_pool_free(l->workers);
 	roles_free(l->roles);
 	buf_done(&l->text);
 	free(l);

@@ -5,8 +5,10 @@
  * its first group that is a user group of confluent. The owner of confluent's folder, as whom confluent runs, is an
  * Administrator while that confluent follows the agent, because it can write through the bridge then anyway.
  *
- * The name service and the site's authorization.yaml may hang, so a lookup reads them on a thread of its own. While the
- * file is unreadable or invalid, only Administrators have a role that allows something.
+ * The name service and the site's authorization.yaml may hang, so each account has threads of its own for them. A lookup
+ * stops as soon as the role is certain: after the name, the primary group, or a further group. Listing the groups asks
+ * LDAP even for a local account. While the file is unreadable or invalid, only Administrators have a role that allows
+ * something.
  */
 #ifndef API_LOGINS_H
 #define API_LOGINS_H
@@ -31,7 +33,7 @@ struct logins_config {
 };
 
 /* Copies config; what it refers to must outlive the logins. */
-int logins_new(struct logins **ret, const struct logins_config *config, struct err *err) MUST_CHECK;
+struct logins *logins_new(const struct logins_config *config);
 /* Cancel all lookups first. NULL is fine. */
 void logins_free(struct logins *logins);
 
@@ -46,6 +48,8 @@ typedef void login_fn(const char *error, void *arg);
  * starting. done is called once, from the loop, and the lookup is gone then. */
 struct login_lookup *login_look_up(
 	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg);
+/* The result is for another member, where owning this server's folder gives no role. Call it at once. */
+void login_for_other_member(struct login_lookup *lookup);
 /* done is not called any more. NULL is fine. */
 void login_cancel(struct login_lookup *lookup);
 

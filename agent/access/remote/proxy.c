@@ -340,11 +340,13 @@ void proxies_connect(struct proxies *proxies, int fd, const char *member)
 	} else {
 		t = proxy_new(proxies, member, &peer, true);
 		t->fd = fd;
-		if (peer.access != API_FULL && api_server_logins(api))
+		if (peer.access != API_FULL && api_server_logins(api)) {
 			t->lookup =
 				login_look_up(api_server_logins(api), &t->peer, proxy_on_login, t);
-		else
+			login_for_other_member(t->lookup);
+		} else {
 			proxy_open(t);
+		}
 	}
 }
 

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <pthread.h>
 #include <pwd.h>
 #include <string.h>
 #include <sys/fsuid.h>
@@ -31,7 +32,7 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
-#include "io/worker.h"
+#include "io/worker_pool.h"
 #include "wire/envelope.h"
 #include "wire/json.h"
 
@@ -42,8 +43,8 @@ enum program_state { CONNECTING, GREETING, OPEN };
 struct program {
 	struct loop *loop;
 	char *socket;
-	struct worker *worker; /* connects as users; NULL: not needed so far */
-	struct list conns;     /* without the probe */
+	struct worker_pool *workers; /* connect as users */
+	struct list conns;	     /* without the probe */
 	struct loop_timer *timer;
 	struct program_conn *probe; /* NULL: none is under way */
 	unsigned silent; /* periods since its last frame: the time alone would also count while
@@ -320,22 +321,12 @@ static long thread_set_euid(uid_t uid)
 #endif
 }
 
-/* -EPERM: it can't be done as this user. */
-static int attempt_run(void *data, struct err *err)
+static int attempt_connect(struct attempt *a, uid_t uid, struct err *err)
 {
-	struct attempt *a = data;
-	struct passwd entry, *found = NULL;
-	char space[16384];
 	uid_t own = geteuid();
 	int dumpable = prctl(PR_GET_DUMPABLE);
-	int rc = getpwnam_r(a->user, &entry, space, sizeof(space), &found);
 
-	/* Without sssd, the source sss reports a missing account as ENOENT. */
-	if (rc != 0 && rc != ENOENT)
-		return err_set(err, -EPERM, "name service lookup failed there");
-	if (!found || entry.pw_uid == 0)
-		return err_set(err, -EPERM, "you have no account there");
-	if (thread_set_euid(entry.pw_uid) < 0)
+	if (thread_set_euid(uid) < 0)
 		return err_set(err, -EPERM, "collectived there lacks CAP_SETUID or setresuid()");
 	/* the socket may be closed to the user */
 	(void)setfsuid(own);
@@ -345,6 +336,27 @@ static int attempt_run(void *data, struct err *err)
 	/* each change of a uid has set this to fs.suid_dumpable, for the whole process */
 	(void)prctl(PR_SET_DUMPABLE, dumpable == 1);
 	return a->fd < 0 ? a->fd : 0;
+}
+
+/* -EPERM: it can't be done as this user. */
+static int attempt_run(void *data, struct err *err)
+{
+	static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+	struct attempt *a = data;
+	struct passwd entry, *found = NULL;
+	char space[16384];
+	int rc = getpwnam_r(a->user, &entry, space, sizeof(space), &found);
+
+	/* Without sssd, the source sss reports a missing account as ENOENT. */
+	if (rc != 0 && rc != ENOENT)
+		return err_set(err, -EPERM, "name service lookup failed there");
+	if (!found || entry.pw_uid == 0)
+		return err_set(err, -EPERM, "you have no account there");
+	/* The threads take turns, because each one restores the process's PR_SET_DUMPABLE. */
+	pthread_mutex_lock(&turn);
+	rc = attempt_connect(a, entry.pw_uid, err);
+	pthread_mutex_unlock(&turn);
+	return rc;
 }
 
 static void attempt_free(void *data)
@@ -401,6 +413,7 @@ static void program_user_connect(struct program_conn *c)
 {
 	struct program *program = c->program;
 	struct err err = {""};
+	struct worker *worker;
 	struct attempt *a;
 
 	if (!program->observer.follows) {
@@ -410,13 +423,12 @@ static void program_user_connect(struct program_conn *c)
 		   strverscmp(program->version, CHECKS_ACCESS) < 0) {
 		program_user_give_up(
 			c, "confluent there is starting, or older than " CHECKS_ACCESS);
-	} else if (!program->worker && worker_new(&program->worker, program->loop, &err) < 0) {
+	} else if (worker_pool_get(program->workers, c->client.user, &worker, &err) < 0) {
 		program_user_give_up(c, err.text);
 	} else {
 		a = xcalloc(1, sizeof(*a));
 		*a = (struct attempt){c, xstrdup(c->client.user), xstrdup(program->socket), -1};
-		c->job = worker_submit(
-			program->worker, attempt_run, a, attempt_free, attempt_on_done, a);
+		c->job = worker_submit(worker, attempt_run, a, attempt_free, attempt_on_done, a);
 		loop_timer_after(c->timer, PROGRAM_SILENCE);
 	}
 }
@@ -613,6 +625,7 @@ struct program *program_new(struct loop *loop, const char *socket)
 	struct program *program = xcalloc(1, sizeof(*program));
 
 	program->loop = loop;
+	program->workers = worker_pool_new(loop);
 	program->socket = xstrdup(socket);
 	program->missed = USEC_NEVER;
 	err_set(&program->error, 0, "the program for hardware has not answered yet");
@@ -627,8 +640,7 @@ void program_free(struct program *program)
 		return;
 	program_conn_free(program->probe);
 	loop_timer_free(program->timer);
-	if (program->worker)
-		worker_abandon(program->worker);
+	worker_pool_free(program->workers);
 	free(program->socket);
 	free(program);
 }

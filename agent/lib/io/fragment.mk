@@ -17,4 +17,5 @@ agent_libagent_a_SOURCES += \
 	%D%/stream.c %D%/stream.h \
 	%D%/tls.c %D%/tls.h \
 	%D%/tls_io.h \
-	%D%/worker.c %D%/worker.h
+	%D%/worker.c %D%/worker.h \
+	%D%/worker_pool.c %D%/worker_pool.h

@@ -203,6 +203,11 @@ void worker_abandon(struct worker *worker)
 	pthread_mutex_unlock(&worker->lock);
 }
 
+bool worker_is_idle(const struct worker *worker)
+{
+	return worker->under_way == 0;
+}
+
 void worker_complete_jobs(struct worker *worker, usec_t most)
 {
 	struct pollfd ready = {.fd = worker->wake, .events = POLLIN};

@@ -12,6 +12,8 @@
 #ifndef IO_WORKER_H
 #define IO_WORKER_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"
@@ -37,6 +39,8 @@ void worker_free(struct worker *worker);
  * by itself. That job must not use anything that is freed before the process ends, and its drop may
  * be called on the thread. May be called in a job's `done`. */
 void worker_abandon(struct worker *worker);
+/* True: every job has been completed. */
+bool worker_is_idle(const struct worker *worker);
 /* For the time after the loop has ended: completes jobs as the loop would, until none is left or
  * `most` has passed. */
 void worker_complete_jobs(struct worker *worker, usec_t most);
