@@ -1,6 +1,10 @@
 /*
  * Confluent lists the jobs of a noderange without saying whose they are, and keeps a finished job until a client deletes it.
  * So a range that has jobs is split until single nodes remain, and then the phase of each job is read.
+ *
+ * A finished job that is still listed has a result that nobody has read. Its client is either between two polls, and would
+ * report a failure if the node moved now, or it is gone. So the search is repeated until such jobs have been deleted, or
+ * their number has not changed for longer than a client's round of polls.
  */
 #include "config.h"
 #include "command/jobs.h"
@@ -26,6 +30,10 @@
 
 /* Together with the polls of can_stop, this is less than a client waits. */
 #define TIMEOUT (15 * USEC_PER_SEC)
+/* Confluent's commands sleep for 2 s, and then poll their nodes one by one. */
+#define ROUND	       (5 * USEC_PER_SEC)
+#define ROUND_PER_NODE (5 * USEC_PER_MSEC)
+#define REPEAT	       USEC_PER_SEC
 /* The nodes in one request, and the parts into which a range is split. */
 #define RANGE_MAX   1024
 #define RANGE_PARTS 4
@@ -57,6 +65,7 @@ struct search {
 	struct jobs *jobs;
 	char member[NAME_MAX_LEN + 1];
 	struct row_names nodes;
+	size_t n_nodes;
 	struct backend *backend; /* NULL: the search has ended */
 	struct query current, *stack;
 	size_t n_stack;
@@ -64,12 +73,18 @@ struct search {
 	bool answered; /* so a confluent runs there */
 	char *found;
 	unsigned n_found;
+	struct loop_timer *repeat;
+	unsigned unread, unread_before; /* finished jobs in this pass, and in the one before */
+	usec_t abandoned_at;		/* they have no client if they are still listed then */
+	bool being_read;		/* their number has changed */
 	struct err error;
 };
 
 struct jobs {
 	const struct command_env *env;
 	struct backend_env backends;
+	enum jobs_scope scope;
+	usec_t round;
 	struct loop_timer *timer;
 	struct search *searches;
 	size_t n, running;
@@ -95,6 +110,7 @@ static void search_end(struct search *s, const char *error)
 	assert(s->backend && s->jobs->running > 0);
 	err_set(&s->error, 0, "%s", error);
 	backend_free(TAKE(s->backend));
+	loop_timer_at(s->repeat, USEC_NEVER);
 	s->jobs->running--;
 	if (s->jobs->running == 0)
 		loop_timer_after(s->jobs->timer, 0);
@@ -140,6 +156,21 @@ static char *query_path(const struct query *q)
 	return path;
 }
 
+static void search_end_pass(struct search *s)
+{
+	const usec_t now = loop_now(s->jobs->env->rt->loop);
+
+	if (s->unread != s->unread_before) {
+		s->being_read = s->unread_before > 0;
+		s->unread_before = s->unread;
+		s->abandoned_at = now + s->jobs->round;
+	}
+	if (s->found || s->unread == 0 || now >= s->abandoned_at)
+		search_end(s, "");
+	else
+		loop_timer_after(s->repeat, REPEAT);
+}
+
 static void search_next(struct search *s)
 {
 	CLEANUP(freep) char *path = NULL;
@@ -151,7 +182,7 @@ static void search_next(struct search *s)
 		search_push_parts(s, s->current, (s->current.n + RANGE_PARTS - 1) / RANGE_PARTS);
 	s->split = false;
 	if (s->n_stack == 0 || s->n_found > NAMED_MAX) {
-		search_end(s, "");
+		search_end_pass(s);
 		return;
 	}
 	free(s->current.id);
@@ -163,6 +194,27 @@ static void search_next(struct search *s)
 	body = fields_print(request, FRAME_BODY_MAX);
 	if (backend_send(s->backend, FRAME_JSON, body, strlen(body), &err) < 0)
 		search_end(s, err.text);
+}
+
+static void search_begin_pass(void *arg)
+{
+	struct search *s = arg;
+
+	s->unread = 0;
+	for (size_t i = 0; i < ARRAY_SIZE(node_kinds); i++)
+		search_push_parts(s, (struct query){&node_kinds[i], s->nodes.at, s->n_nodes, NULL},
+			RANGE_MAX);
+	if (s->jobs->scope == JOBS_ALL)
+		search_push(s, (struct query){.kind = &import_kind});
+	search_next(s);
+}
+
+static void search_time_out(struct search *s)
+{
+	if (s->being_read && !s->found)
+		s->found = xstrdup("a command is reading the results of its jobs");
+	/* A search that is being repeated has had its answer. */
+	search_end(s, s->unread_before ? "" : "timed out");
 }
 
 /* ---- answers ---- */
@@ -187,8 +239,10 @@ static void search_take_phase(struct search *s, const char *phase, const json *a
 	char shown_subject[TEXT_PRINTABLE_MAX], shown_phase[TEXT_PRINTABLE_MAX];
 	double percent;
 
-	if (text_is_among(phase, finished))
+	if (text_is_among(phase, finished)) {
+		s->unread++;
 		return;
+	}
 	s->n_found++;
 	if (s->n_found > NAMED_MAX)
 		return;
@@ -262,7 +316,7 @@ static void jobs_on_timer(void *arg)
 	status_decide(jobs->env->status, &status);
 	for (size_t i = 0; i < jobs->n; i++) {
 		if (jobs->searches[i].backend)
-			search_end(&jobs->searches[i], "timed out");
+			search_time_out(&jobs->searches[i]);
 		jobs_describe(jobs, &jobs->searches[i], &status);
 	}
 	gather_done(&status);
@@ -283,7 +337,7 @@ static bool node_can_have_jobs(const struct db *db, uint32_t node)
 	       method.kind != DB_PLAIN || text_is_among(method.text, methods);
 }
 
-static void search_push_nodes(struct search *s, const struct db *db)
+static void search_find_nodes(struct search *s, const struct db *db)
 {
 	const struct bitset *managed = db_managed_by(db, s->member);
 	CLEANUP(freep) uint32_t *nodes = xcalloc(bitset_count(managed) + 1, sizeof(*nodes));
@@ -295,13 +349,10 @@ static void search_push_nodes(struct search *s, const struct db *db)
 			nodes[n++] = node;
 	}
 	row_names_of_nodes(&s->nodes, db, nodes, n);
-	for (size_t i = 0; i < ARRAY_SIZE(node_kinds); i++)
-		search_push_parts(
-			s, (struct query){&node_kinds[i], s->nodes.at, n, NULL}, RANGE_MAX);
+	s->n_nodes = n;
 }
 
-static void jobs_add_search(
-	struct jobs *jobs, const struct db *db, const char *member, enum jobs_scope scope)
+static void jobs_add_search(struct jobs *jobs, const struct db *db, const char *member)
 {
 	static const struct program_client client = {.name = "a search for running jobs"};
 	static const struct program_ops ops = {
@@ -310,12 +361,11 @@ static void jobs_add_search(
 
 	s->jobs = jobs;
 	snprintf(s->member, sizeof(s->member), "%s", member);
-	search_push_nodes(s, db);
-	if (scope == JOBS_ALL)
-		search_push(s, (struct query){.kind = &import_kind});
+	search_find_nodes(s, db);
+	s->repeat = loop_timer_new(jobs->env->rt->loop, "jobs", search_begin_pass, s);
 	s->backend = backend_new(&jobs->backends, member, &client, &ops, s);
 	jobs->running++;
-	search_next(s);
+	search_begin_pass(s);
 }
 
 struct jobs *jobs_new(const struct command *cmd, const char *const *members, size_t n,
@@ -327,18 +377,20 @@ struct jobs *jobs_new(const struct command *cmd, const char *const *members, siz
 	const struct db *db = command_db(cmd, &err);
 
 	assert(cmd->ends_with_member);
-	*jobs = (struct jobs){.env = cmd->env, .done = done, .arg = arg};
+	*jobs = (struct jobs){.env = cmd->env, .scope = scope, .done = done, .arg = arg};
 	jobs->timer = loop_timer_new(cmd->env->rt->loop, "jobs", jobs_on_timer, jobs);
 	jobs->searches = xcalloc(n + 1, sizeof(*jobs->searches));
 	hardware_backend_env(parts->hardware, &jobs->backends);
 	if (!db)
 		jobs->busy = xasprintf("cannot list running jobs: %s", err.text);
+	else
+		jobs->round = ROUND + ROUND_PER_NODE * (usec_t)bitset_count(db_nodes(db));
 	for (size_t i = 0; i < n && db; i++) {
 		const struct roster_member *m =
 			roster_find(member_roster(parts->member), members[i]);
 
 		if (m && m->is_active)
-			jobs_add_search(jobs, db, members[i], scope);
+			jobs_add_search(jobs, db, members[i]);
 	}
 	loop_timer_after(jobs->timer, jobs->running ? TIMEOUT : 0);
 	return jobs;
@@ -352,6 +404,7 @@ void jobs_free(struct jobs *jobs)
 		struct search *s = &jobs->searches[i];
 
 		backend_free(s->backend);
+		loop_timer_free(s->repeat);
 		row_names_done(&s->nodes);
 		for (size_t k = 0; k < s->n_stack; k++)
 			free(s->stack[k].id);

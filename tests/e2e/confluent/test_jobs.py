@@ -5,6 +5,7 @@ import contextlib
 import http.server
 import json
 import re
+import runpy
 import ssl
 import threading
 
@@ -47,8 +48,6 @@ def make_members(world):
 @pytest.mark.takes(15)
 def test_running_jobs_are_named_and_waited_for(world, members):
     mgt1, program = members[0], world.hardware["mgt2"]
-    for phase in ("complete", "error", "pending"):
-        program.job(FIRMWARE, "n150", phase, phase)
     for kind, node, title in ((FIRMWARE, "n150", "firmware update of n150"), (MEDIA, "n101", "media upload of n101"),
                               (SUPPORT, "n200", "support data download of n200"),
                               (IMPORTS, "", "osdeploy import of one")):
@@ -60,14 +59,19 @@ def test_running_jobs_are_named_and_waited_for(world, members):
                     member, *words, "mgt2")
         ok(mgt1, "status", "--can-stop", "mgt3")
         ok(mgt1, "status", "--can-stop", "mgt2", "--force")
-        program.job(kind, node, "one", "complete")
+        program.job(kind, node, "one", "deleted")
 
     program.job(FIRMWARE, "n150", "two", "apply")
+    poll = "retrieve", f"/nodes/n150/{FIRMWARE}/two"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asked = pool.submit(ok, mgt1, "drain", "mgt2", "--stop", "--timeout", "1m")
-        wait_until(lambda: program.asked().count(("retrieve", f"/nodes/n150/{FIRMWARE}/two")) > 1, 60, "two attempts")
+        wait_until(lambda: program.asked().count(poll) > 1, 60, "two attempts")
         assert not world.etcd.list(world.key("drains/"))
         program.job(FIRMWARE, "n150", "two", "complete")
+        before = program.asked().count(poll)
+        wait_until(lambda: program.asked().count(poll) > before + 2, 60, "the drain to wait for the job's client")
+        assert not world.etcd.list(world.key("drains/"))
+        program.job(FIRMWARE, "n150", "two", "deleted")
         assert "100 nodes moved" in asked.result()
     ok(mgt1, "undrain", "mgt2")
 
@@ -82,6 +86,13 @@ def test_running_jobs_are_named_and_waited_for(world, members):
     assert "100 nodes moved" in ok(mgt1, "drain", "mgt3", "--force")
     refused(mgt1, "drain", "mgt3", "--stop")
     ok(mgt1, "drain", "mgt3", "--stop", "--force")
+
+
+@pytest.mark.takes(15)
+def test_results_that_nobody_reads_do_not_refuse_a_drain(world, members):
+    for phase in ("complete", "error", "pending"):
+        world.hardware["mgt2"].job(FIRMWARE, "n150", phase, phase)
+    assert "100 nodes moved" in ok(members[0], "drain", "mgt2")
 
 
 @pytest.mark.takes(20)
@@ -225,3 +236,31 @@ def test_the_jobs_of_the_real_confluent(new_site, each_etcd, tmp_path):
     mgt2.system.path("/root/hold").unlink()
     # Nobody deletes the jobs, so confluent still lists them.
     assert "1101 nodes moved" in ok(mgt1.agent, "drain", "mgt2", "--stop", "--timeout", "1m")
+
+
+@pytest.mark.takes(90)
+@pytest.mark.real_confluent
+def test_nodefirmware_gets_its_result_before_a_waiting_drain_moves_the_node(new_site, tmp_path):
+    site = new_site().start(2)
+    mgt1, mgt2 = site.servers
+    outside = site.confluents.outside
+    site.run(f"nodedefine r1 hardwaremanagement.method=redfish bmc={outside.ip} bmcuser=a bmcpass=b",
+             "collective.manager=mgt2", "collective.managercandidates=mgt1,mgt2")
+    site.serving()
+    old_pyghmi = (TOP / "tests/bench/old_pyghmi.py").read_text()
+    at_debug_socket(mgt2.confluent.home, f"exec({old_pyghmi!r}, {{}})\n")
+    mgt1.system.run("truncate", "-s", "1M", "/opt/firmware.bin")
+    bmc = outside.run(lambda: runpy.run_path(TOP / "tests/bench/redfish.py")["SlowBmc"](outside.ip, tmp_path))
+    with bmc, contextlib.ExitStack() as undo, concurrent.futures.ThreadPoolExecutor() as pool:
+        undo.callback(bmc.shutdown)
+        # The updates end at different moments between two polls.
+        for seconds in (2, 2.5, 3, 3.5):
+            bmc.seconds, bmc.received = seconds, 0
+            update = pool.submit(mgt1.tool, "nodefirmware", "r1", "update", "/opt/firmware.bin")
+            wait_until(lambda u=update: bmc.received or u.done(), 60, "the upload to begin")
+            drained = ok(mgt1.agent, "drain", "mgt2", "--stop", "--timeout", "2m")
+            assert update.result().rc == 0, update.result()
+            assert "firmware update of r1" in drained
+            ok(mgt1.agent, "undrain", "mgt2")
+            site.run("nodeattrib r1 collective.manager=mgt2")
+            site.serving()

@@ -62,7 +62,8 @@ class StandIn:
             return session.ask("retrieve", "/stand-in")[0]
 
     def job(self, kind, node, name, phase):
-        """Creates or changes a job. An import has the node "". Without a phase, reading the job fails."""
+        """Creates or changes a job. An import has the node "". Without a phase, reading the job fails. The phase
+        "deleted" removes it."""
         with Session(self.path, 10) as session:
             session.ask("update", "/stand-in/jobs", {"key": [kind, node, name], "phase": phase})
 
@@ -228,6 +229,7 @@ class Connection(socketserver.BaseRequestHandler):
             return [{"nodes": sorted(nodes.attributes)}] if len(parts) > 1 else [{"item": {"href": "everything/"}}]
         if parts == ["stand-in", "jobs"]:
             nodes.jobs[tuple(parameters["key"])] = parameters["phase"]
+            nodes.jobs = {key: phase for key, phase in nodes.jobs.items() if phase != "deleted"}
             return []
         if operation == "retrieve" and (match := JOBS.fullmatch(path)):
             return nodes.read_jobs(*match.groups())
