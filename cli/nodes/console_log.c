@@ -21,6 +21,19 @@ struct printer {
 	bool incomplete;
 };
 
+/* When the clocks are set back, a local time occurs twice, and mktime() may return either. This returns the earlier. */
+static time_t since_local(struct tm tm)
+{
+	const time_t either = mktime(&tm), day_before = either - 86400;
+	struct tm before, then;
+	time_t other;
+
+	localtime_r(&day_before, &before);
+	other = either + tm.tm_gmtoff - before.tm_gmtoff;
+	localtime_r(&other, &then);
+	return then.tm_gmtoff == before.tm_gmtoff ? MIN(either, other) : either;
+}
+
 /* Parses a time in this format, which a zone may follow. The default is the beginning of today, in local time. */
 static bool since_parse_date(const char *text, const char *format, time_t now, int64_t *ret)
 {
@@ -40,7 +53,7 @@ static bool since_parse_date(const char *text, const char *format, time_t now, i
 	if (utc.tm_mday != tm.tm_mday)
 		return false;
 	if (!*rest) {
-		*ret = mktime(&tm);
+		*ret = since_local(tm);
 		return true;
 	}
 	rest = text_eq(rest, " UTC") ? "" : strptime(rest, " %z", &zone);

@@ -1,6 +1,6 @@
 # Fuzz targets. `make check` replays their corpora; after `./configure --enable-fuzzers CC=clang` they are libFuzzer
 # programs, and `make fuzz FUZZ_SECONDS=60` fuzzes.
-FUZZ_TARGETS = %D%/fuzz_apikey %D%/fuzz_backup %D%/fuzz_bundle %D%/fuzz_candidates %D%/fuzz_channel %D%/fuzz_cluster %D%/fuzz_conf %D%/fuzz_db %D%/fuzz_enroll \
+FUZZ_TARGETS = %D%/fuzz_apikey %D%/fuzz_backup %D%/fuzz_bundle %D%/fuzz_candidates %D%/fuzz_channel %D%/fuzz_cluster %D%/fuzz_conf %D%/fuzz_console %D%/fuzz_db %D%/fuzz_enroll \
 	%D%/fuzz_expression %D%/fuzz_frames %D%/fuzz_gateway %D%/fuzz_hello %D%/fuzz_noderange %D%/fuzz_orders %D%/fuzz_paths \
 	%D%/fuzz_registry %D%/fuzz_roles %D%/fuzz_seal %D%/fuzz_store %D%/fuzz_token %D%/fuzz_watch
 check_PROGRAMS += $(FUZZ_TARGETS)

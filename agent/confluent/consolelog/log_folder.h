@@ -1,6 +1,9 @@
 /*
  * Finds confluent's folder of logs: hardware.logs if that is set, and else `logdirectory` of confluent's service.cfg.
  * The options are copied on the loop, and the file is read on a thread.
+ *
+ * Beside `logdirectory`, the default folder counts too. It has the logs from before that setting, and a confluent that got
+ * its database from a bridge of 0.5.0 or earlier still writes there.
  */
 #ifndef CONSOLELOG_LOG_FOLDER_H
 #define CONSOLELOG_LOG_FOLDER_H
@@ -11,6 +14,7 @@ struct conf;
 
 struct log_folder {
 	char *path;
+	char *former;	/* the default folder, if it has other logs than `path`; else NULL */
 	char *settings; /* the folder of service.cfg; NULL: `path` is final */
 };
 

@@ -1,8 +1,8 @@
 /*
  * struct log_lines: turns the output of a console into lines that are safe to print. It does no I/O.
  *
- * Escape sequences are removed, and tabs become blanks. Text after a carriage return begins a new line, so that nothing is
- * overwritten. Other control characters, and bytes that are not UTF-8, become '?'. A line has the time of its first byte.
+ * Escape sequences that move the cursor or edit its row are applied (consolelog/log_row.h), and all others are removed. Tabs
+ * become blanks, and the frames of firmware menus ASCII. Other control characters, and bytes that are not UTF-8, become '?'.
  */
 #ifndef CONSOLELOG_LOG_LINES_H
 #define CONSOLELOG_LOG_LINES_H
@@ -11,20 +11,20 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A longer line is continued in the next one. */
-#define LOG_LINE_BYTES 4096
+#include "consolelog/log_row.h"
 
 enum log_escape { ESCAPE_NONE, ESCAPE_BEGUN, ESCAPE_CHARSET, ESCAPE_CSI, ESCAPE_OSC };
 
-/* Begin with a zeroed struct that has emit and arg. Times are seconds since 1970. */
+/* Begin with a zeroed struct that has row.emit and row.arg. Times are seconds since 1970. */
 struct log_lines {
-	void (*emit)(int64_t at, const char *text, void *arg);
-	void *arg;
+	struct log_row row;
 	enum log_escape escape;
-	bool complete; /* further text begins a new line */
-	int64_t at;
-	size_t len;
-	char text[LOG_LINE_BYTES + 4]; /* with room to complete a character */
+	int parameters[2];
+	size_t parameter;		/* the one that is being read */
+	int saved_number, saved_column; /* of the cursor */
+	struct log_cell partial;	/* a character that has begun */
+	size_t partial_len;
+	bool in_frame; /* the latest character was a horizontal line of code page 437 */
 };
 
 void log_lines_add(struct log_lines *l, int64_t at, const char *data, size_t len);

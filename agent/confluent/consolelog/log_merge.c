@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
@@ -19,6 +20,15 @@
 #define SILENCE (15 * USEC_PER_SEC)
 #define INVALID "its answer is not a console log"
 #define CUT	"its answer was truncated"
+/* The lines of further logs count as if no other member had them. */
+#define SHARES_MAX 65536
+
+/* So many of the lines that a member has announced are from this log. */
+struct share {
+	uint64_t log;
+	const struct source *source;
+	int64_t lines;
+};
 
 struct source {
 	struct log_merge *merge;
@@ -30,6 +40,8 @@ struct source {
 	size_t parsed;	   /* bytes of `in` */
 	const char *line;  /* the next one, within `in`; NULL: it is not parsed yet */
 	int64_t at;	   /* its time */
+	uint64_t log;	   /* the hashed id of its log; 0: the member sends none */
+	int64_t place;	   /* its rank there */
 	int64_t announced; /* lines that are still to come */
 	char *error;	   /* nothing more arrives; it is reported unless `in` has the end */
 	bool answered, waiting, done;
@@ -38,7 +50,11 @@ struct source {
 struct log_merge {
 	struct source *sources;
 	size_t n;
-	int64_t lines; /* of the query */
+	int64_t lines;	      /* of the query */
+	struct share *shares; /* until all members have announced theirs */
+	size_t n_shares;
+	int64_t repeats; /* announced lines that another member sends too */
+	bool found;
 	void (*wake)(void *arg);
 	void *arg;
 };
@@ -120,6 +136,82 @@ static void source_wait(struct source *s)
 		link_stream_pause(s->stream, false);
 }
 
+/* ---- shared logs ---- */
+
+static uint64_t log_id(const char *text)
+{
+	return hash_bytes(&(struct hash_key){0}, text, strlen(text));
+}
+
+static void merge_add_share(struct log_merge *merge, struct share share)
+{
+	if (merge->n_shares == SHARES_MAX)
+		return;
+	merge->shares = xgrow(merge->shares, merge->n_shares, sizeof(share));
+	merge->shares[merge->n_shares++] = share;
+}
+
+static int share_compare(const void *left, const void *right)
+{
+	const struct share *a = left, *b = right;
+
+	if (a->log != b->log)
+		return a->log < b->log ? -1 : 1;
+	return (int)(a->source - b->source);
+}
+
+/* Each member sends the end of a log, so the one that sends most of it has the lines of all others. */
+static void merge_count_repeats(struct log_merge *merge)
+{
+	CLEANUP(freep) struct share *shares = TAKE(merge->shares);
+	int64_t own = 0, most = 0;
+
+	qsort(shares, merge->n_shares, sizeof(*shares), share_compare);
+	for (size_t i = 0; i < merge->n_shares; i++) {
+		const bool last = i + 1 == merge->n_shares || shares[i + 1].log != shares[i].log;
+
+		merge->repeats += shares[i].lines;
+		own += shares[i].lines;
+		most = MAX(most, own);
+		if (last || shares[i + 1].source != shares[i].source)
+			own = 0;
+		if (last) {
+			merge->repeats -= most;
+			most = 0;
+		}
+	}
+	merge->n_shares = 0;
+}
+
+static bool source_is_before(const struct source *a, const struct source *b)
+{
+	if (a->log && a->log == b->log && a->at == b->at)
+		return a->place < b->place;
+	return a->at < b->at;
+}
+
+static void source_pop(struct source *s)
+{
+	s->line = NULL;
+	s->place++;
+	if (s->announced)
+		s->announced--;
+}
+
+static void merge_pop_repeats(struct log_merge *merge, const struct source *of)
+{
+	for (size_t i = 0; i < merge->n && of->log; i++) {
+		struct source *s = &merge->sources[i];
+
+		if (s == of || s->log != of->log || s->place != of->place ||
+			!text_eq(s->line, of->line))
+			continue;
+		source_pop(s);
+		if (merge->repeats)
+			merge->repeats--;
+	}
+}
+
 /* ---- merging ---- */
 
 /* Handles the message from `message` up to its line end. */
@@ -142,9 +234,20 @@ static enum log_step source_parse(struct source *s, char *message, size_t len, s
 	case LOG_MESSAGE_LINE:
 		s->line = text;
 		s->at = number;
+		s->merge->found = true;
 		break;
 	case LOG_MESSAGE_COUNT:
 		s->announced = MIN(number, s->merge->lines);
+		break;
+	case LOG_MESSAGE_FOUND:
+		s->merge->found = true;
+		break;
+	case LOG_MESSAGE_SHARE:
+		merge_add_share(s->merge, (struct share){log_id(text), s, number});
+		break;
+	case LOG_MESSAGE_PLACE:
+		s->log = log_id(text);
+		s->place = number;
 		break;
 	case LOG_MESSAGE_WARNING:
 		*ret = (struct log_item){.member = s->name, .text = text};
@@ -195,7 +298,7 @@ enum log_step log_merge_next(struct log_merge *merge, struct log_item *ret)
 			waiting = true;
 		else if (!s->line)
 			return source_advance(s, ret);
-		else if (!oldest || s->at < oldest->at)
+		else if (!oldest || source_is_before(s, oldest))
 			oldest = s;
 		announced += s->announced;
 	}
@@ -204,10 +307,17 @@ enum log_step log_merge_next(struct log_merge *merge, struct log_item *ret)
 	if (!oldest)
 		return LOG_STEP_END;
 	*ret = (struct log_item){.member = oldest->name, .text = oldest->line, .at = oldest->at};
-	oldest->line = NULL;
-	if (oldest->announced)
-		oldest->announced--;
+	if (merge->shares)
+		merge_count_repeats(merge);
+	announced -= merge->repeats;
+	merge_pop_repeats(merge, oldest);
+	source_pop(oldest);
 	return announced > merge->lines ? LOG_STEP_AGAIN : LOG_STEP_LINE;
+}
+
+bool log_merge_has_found(const struct log_merge *merge)
+{
+	return merge->found;
 }
 
 /* ---- life ---- */
@@ -282,6 +392,7 @@ void log_merge_free(struct log_merge *merge)
 		buf_done(&s->in);
 		free(s->error);
 	}
+	free(merge->shares);
 	free(merge->sources);
 	free(merge);
 }

@@ -4,6 +4,9 @@
  * It keeps one window of each member's stream, and asks for more when that is used up. A member that fails, or is silent for
  * too long, causes a warning, and the others continue. For the latest N lines, each member announces how many of its own it
  * sends, and the oldest of them all are dropped.
+ *
+ * Members that share their storage send the same lines, with the same places in the same logs. Such a line counts once, for
+ * the first of them by name.
  */
 #ifndef CONSOLELOG_LOG_MERGE_H
 #define CONSOLELOG_LOG_MERGE_H
@@ -43,5 +46,7 @@ struct log_merge *log_merge_new(const struct log_merge_config *config);
 void log_merge_free(struct log_merge *merge);
 /* Takes one short step. A line or a warning is in *ret. */
 enum log_step log_merge_next(struct log_merge *merge, struct log_item *ret);
+/* True: a member has said so far that it has files of the node. */
+bool log_merge_has_found(const struct log_merge *merge);
 
 #endif

@@ -6,6 +6,7 @@
  * A file that is damaged or refused causes a warning, and reading continues.
  *
  * The result is a stream of messages, one a line: a letter of enum log_message, a number, a blank and a text.
+ * A log has the same id on all members that share its storage. Release 0.5.0 sends no ids, and ignores unknown letters.
  */
 #ifndef CONSOLELOG_LOG_READER_H
 #define CONSOLELOG_LOG_READER_H
@@ -20,7 +21,11 @@
 #define LOG_MESSAGE_BYTES (LOG_LINE_BYTES + 64)
 
 enum log_message {
-	LOG_MESSAGE_COUNT = 'C',   /* the number of lines that follow, if the query limits it */
+	LOG_MESSAGE_COUNT = 'C', /* the number of lines that follow, if the query limits it */
+	LOG_MESSAGE_FOUND = 'F', /* the node has files here */
+	LOG_MESSAGE_SHARE = 'S', /* how many of the counted lines are from one log, and its id */
+	LOG_MESSAGE_PLACE =
+		'P', /* the next line's rank in its log, and the log's id; further lines count up */
 	LOG_MESSAGE_LINE = 'L',	   /* its time and text */
 	LOG_MESSAGE_WARNING = 'W', /* why lines may be missing */
 	LOG_MESSAGE_ALIVE = 'A',   /* each second, while the reader works */
@@ -47,7 +52,7 @@ enum log_console {
 	LOG_CONSOLE_CONNECTED,
 };
 /* Reads the end of each node's log; it may block. started: when confluent did, in seconds since 1970. */
-void log_read_consoles(
-	const char *logs, int64_t started, char *const *nodes, size_t n, enum log_console *ret);
+void log_read_consoles(const struct log_folder *folder, int64_t started, char *const *nodes,
+	size_t n, enum log_console *ret);
 
 #endif

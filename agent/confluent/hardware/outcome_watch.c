@@ -172,7 +172,7 @@ static int poll_run(void *data, struct err *err)
 	/* A confluent that runs as root may use the reserved blocks. */
 	p->full = p->disk.size &&
 		  (st.st_uid ? p->disk.free : (uint64_t)fs.f_bfree * fs.f_frsize) < DISK_FULL;
-	log_read_consoles(p->folder.path, p->started.tv_sec, p->nodes, p->n, p->consoles);
+	log_read_consoles(&p->folder, p->started.tv_sec, p->nodes, p->n, p->consoles);
 	return 0;
 }
 

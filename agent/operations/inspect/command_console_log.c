@@ -1,5 +1,6 @@
 /*
  * console_log: the logs of a node's console from all members (consolelog/log_merge.h), for those who may open that console.
+ * Root may also name a node that was removed or renamed.
  *
  *     {"operation":"console_log","node":"n1","since":1795333812,"lines":50}
  *
@@ -21,6 +22,8 @@
 /* The limits of one turn of the loop, and so of one frame. */
 #define SLICE_STEPS 2000
 #define SLICE_BYTES ((size_t)64 << 10)
+/* For so long no empty frame is sent, so that a mistyped name gets nothing but its error. */
+#define UNKNOWN_SILENCE (10 * USEC_PER_SEC)
 
 struct console_log {
 	struct log_query query;
@@ -28,6 +31,7 @@ struct console_log {
 	struct login_lookup *lookup;
 	struct log_merge *merge;
 	usec_t frame_due; /* the first one is due at once */
+	bool unknown;	  /* the database lacks the node, and no log of it has been found yet */
 };
 
 static void console_log_done(void *work)
@@ -87,12 +91,18 @@ static void console_log_send(struct command *cmd)
 	loop_doing(loop, "console log");
 	rows = json_new_array();
 	step = console_log_fill(c->merge, rows);
+	if (c->unknown && log_merge_has_found(c->merge)) {
+		c->unknown = false;
+		c->frame_due = 0;
+	}
 	/* An empty frame restarts the client's timeout while members are searching. */
 	if (json_first(rows) || loop_now(loop) > c->frame_due) {
 		command_send(cmd, "log", TAKE(rows));
 		c->frame_due = loop_now(loop) + USEC_PER_SEC;
 	}
-	if (step == LOG_STEP_END)
+	if (step == LOG_STEP_END && c->unknown)
+		command_failf(cmd, "unknown node %s", c->query.node);
+	else if (step == LOG_STEP_END)
 		command_reply(cmd, command_end(cmd, &end));
 	else if (step == LOG_STEP_AGAIN)
 		command_later(cmd, console_log_send);
@@ -115,10 +125,13 @@ static void console_log_begin(struct command *cmd)
 		command_fail(cmd, err.text);
 		return;
 	}
-	if (!db_node_find(db, c->query.node, &number)) {
+	c->unknown = !db_node_find(db, c->query.node, &number);
+	if (c->unknown && c->peer.access != API_FULL) {
 		command_failf(cmd, "unknown node %s", c->query.node);
 		return;
 	}
+	if (c->unknown)
+		c->frame_due = loop_now(cmd->env->rt->loop) + UNKNOWN_SILENCE;
 	c->merge = log_merge_new(&(struct log_merge_config){
 		.rt = cmd->env->rt,
 		.channel = cmd->env->parts->channel,

@@ -1,5 +1,6 @@
 """Login accounts have the roles that confluent gives them. With CONFLUENT, the table is also checked against it."""
 
+import concurrent.futures
 import contextlib
 import http.server
 import json
@@ -125,6 +126,7 @@ def add_accounts(server):
                               'for f in passwd group; do mount -n --bind "$0/$f" /etc/$f; done; exec "$@"',
                               str(server.etc)]
     server.agent.env.update(LD_PRELOAD=os.environ.get("SLOW_HOST", ""), SLOW_HOST_NO_SSSD="1",
+                            SLOW_HOST_LDAP=os.path.join(server.agent.home, "ldap-hangs"),
                             ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
     write_accounts(server)
     write_rules(server, RULES)
@@ -216,6 +218,16 @@ def test_a_console_log_is_for_those_who_may_open_the_console(site):
             assert error(path, user, "n1") == "", user
         for user, node in (("mona", "n1"), ("ed", "n1"), ("rita", "n1"), ("pia", "probe"), ("pia", "n3")):
             assert error(path, user, node).startswith("Forbidden"), user
+
+    mgt1 = site.servers[0]
+    logs = mgt1.confluent.logs if CONFLUENT else pathlib.Path(mgt1.agent.home, "logs")
+    if not CONFLUENT:
+        pathlib.Path(mgt1.folder, "service.cfg").write_text(f"[globals]\nlogdirectory = {logs}\n", "ascii")
+    (logs / "consoles").mkdir(parents=True, exist_ok=True)
+    for name in ("gone", "gone.cbl"):
+        (logs / "consoles" / name).touch()
+    assert mgt1.agent.collective("console-log", "gone").rc == 0
+    assert error(mgt1.agent.socket, "ada", "gone") == "unknown node gone"
 
 
 @pytest.mark.parametrize("where", ["mgt1", "mgt2", "collective on"] + ["confluent"] * bool(CONFLUENT))
@@ -402,6 +414,35 @@ def test_the_log_of_a_console_names_the_user(site, node):
         open_console(site, user, node)
     lines = [f" {event} by {user}]".encode() for event in ("connection", "disconnection") for user in ("otto", "gus")]
     wait_until(lambda: log.exists() and all(line in log.read_bytes() for line in lines), DEADLINE, f"{lines} in {log}")
+
+
+@pytest.mark.takes(12)
+def test_a_hanging_ldap_server_delays_only_those_whose_role_depends_on_it(site):
+    mgt1, mgt2 = site.servers
+
+    def answer(user, path=mgt1.agent.socket):
+        with Login(path, user) as login:
+            return str(login.ask("retrieve", "/nodes/"))
+
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as undo:
+        # On mgt2, only LDAP could know ada.
+        undo.callback(write_accounts, mgt2)
+        (mgt2.etc / "passwd").write_text((mgt2.etc / "passwd").read_text().replace("ada:", "adam:"))
+        for agent in site.agents:
+            pathlib.Path(agent.env["SLOW_HOST_LDAP"]).touch()
+            undo.callback(os.unlink, agent.env["SLOW_HOST_LDAP"])
+        undo.enter_context(here(site, "ada")).send({"operation": "start", "path": "/nodes/n2/console/session"})
+        for text in pool.map(answer, ("gus", "only in LDAP")):
+            assert "your role can't be determined" in text
+        for user in ("otto", "fay"):
+            assert "n1/" in answer(user) and "n1/" in answer(user, through(site))
+        with here(site, "otto") as login:
+            frames = login.ask("create", "/nodes/n2/media/uploads/", {"filename": "/missing"})
+            assert "name service" not in str(frames)
+        create(site, "users", "gus", "Monitor")
+        undo.callback(mgt1.agent.request, "delete", "/users/gus")
+        assert "n1/" in answer("gus")
+    assert "n1/" in answer("gus")
 
 
 def test_a_console_opens_although_confluent_does_not_accept_the_user(site):

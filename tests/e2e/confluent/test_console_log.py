@@ -17,6 +17,7 @@ from harness.confluent_machine import Room
 from harness.confluents import followers
 from harness.following import DEADLINE
 from harness.hosting import External
+from harness.paths import TOP
 from harness.released import use_released
 from harness.wait import wait_until
 
@@ -143,10 +144,119 @@ def test_control_characters_are_harmless(members):
             "a\tb\0\b\a\x7f\x9b\u202eé\n\rshown\rtoo\n\n\x1b]52;endless\n").encode() + b"\xff\xc3\n"
     long = "x" * 4095 + "€"
     write(members[1], [(0, bytes([byte])) for byte in data] + [(0, f"{long}y".encode()), (0, b"\x1bc\n", ATTACH)])
-    assert log(members[0]) == ["red next", "a       b?????é", "shown", "too", "", "", "??", long, "y",
+    assert log(members[0]) == ["red", "next", "a       ???é", "shown", "too", "", "", "??", long, "y",
                                "[connection by ?c?]"]
     write(members[1], [(1, random.Random(1).randbytes(65535))])
     assert not re.search("[\0-\x1f\x7f-\x9f]", "".join(log(members[0])))
+
+
+@pytest.mark.parametrize("data, lines", [
+    (b"# rebp\b\x1b[Ko\b \boot\a\r\n", ["# reboot"]),
+    ("# é\b \bct x\b\b\b\x1b[1@a\x1b[2C\x1b[Py\n".encode(), ["# cat y"]),
+    (b"\x1b[9;1Hin 15 s\x1b[9;4H14\x1b[9;4H13", ["in 15 s", "in 14 s", "in 13 s"]),
+    (b"error\x1b[2K\x1b[Gpanic\x1b[2Jboot\r\x1b[Kup", ["error", "panic", "boot", "up"]),
+    (b"\x1b7\x1b[999;99999999999H\x1b[6n\x1b8login:", ["login:"]),
+])
+def test_corrections_are_applied_but_no_message_is_overwritten(members, data, lines):
+    write(members[0], [(0, data)])
+    assert log(members[0]) == lines
+
+
+# The serial port of QEMU with Debian 12's firmware. Each "reboot" was typed with two corrections.
+RECORDINGS = {
+    "ovmf-shell": ["UEFI Interactive Shell v2.2", "Shell> echo reboot", "reboot"],
+    "ovmf-setup": ["Shell> exit", "   Select Language            <Standard English>", " > Device Manager",
+                   " > Boot Manager", "   Continue", "  ^v=Move Highlight", f"+{'-' * 78}+"],
+    "grub": [f" +{'-' * 76}+", "  *Install compute node", "   Rescue system", "  *Rescue system",
+             "grub> echo reboot", "grub> exit"],
+    "ipxe": ["iPXE> echo reboot", "  mac............ 52:54:00:12:34:56", "iPXE> exit", "No bootable device."],
+}
+
+
+@pytest.mark.parametrize("name", RECORDINGS)
+def test_firmware_and_boot_loaders_are_readable(members, name):
+    data = (TOP / "tests/fuzz/corpus/console" / name).read_bytes()
+    write(members[1], [(0, data[i:i + 7]) for i in range(0, len(data), 7)])
+    lines = log(members[0])
+    rest = iter(lines)
+    assert [line for line in RECORDINGS[name] if line not in rest] == []
+    assert [line for line in lines if "?" in line or len(line) > 80 and not line.startswith("BdsDxe")] == []
+    for count in (1, 5, 20):
+        assert log(members[0], "-n", str(count)) == lines[-count:]
+
+
+@pytest.mark.parametrize("zone, since, at", [
+    ("CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 02:30", 1698539400),
+    ("CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 03:00", 1698544800),
+    ("CET-1CEST,M3.5.0,M10.5.0/3", "2023-03-26 03:30", 1679794200),
+    ("EST5EDT,M3.2.0,M11.1.0", "2023-11-05 01:30", 1699162200),
+])
+def test_since_takes_the_earlier_of_a_repeated_time(members, zone, since, at):
+    write(members[0], [(at - T0 - 1, b"a\n"), (at - T0, b"b\n")])
+    assert texts(members[0].collective("console-log", "n1", "--since", since, env={"TZ": zone})) == ["b"]
+
+
+@pytest.mark.parametrize("sharing", [2, 3])
+def test_a_line_on_shared_storage_is_printed_once(members, sharing):
+    shared = write(members[0], [(2, b"same\nsame\n")], ".1") + write(members[0], [(3, b"a\n"), (3, b"b\nc\n")])
+    for member in members[1:]:
+        write(member, [(1, b"own\n")], ".2")
+    for member in members[1:sharing]:
+        for path in shared:
+            os.link(path, folder(member) / path.name)
+    for count in range(9):
+        assert log(members[2], "-n", str(count)) == ["own", "own", "same", "same", "a", "b", "c"][-count:]
+
+
+def test_root_reads_the_log_of_a_node_that_is_gone(members):
+    mgt1 = members[0]
+    write(members[1], [(0, b"last words\n")], node="gone")
+    for command in ("noderemove gone", "noderename gone other"):
+        mgt1.run("nodedefine gone")
+        mgt1.run(command)
+        assert log(mgt1, node="gone") == ["last words"]
+    assert log(mgt1, "--since", "1h", node="gone") == []
+    answer = ask(mgt1, "--json", node="gon")
+    assert (answer.rc, answer.out, answer.err) == (1, "", "unknown node gon\n")
+
+
+@pytest.mark.parametrize("suffix", [".old", ".0", "-2023-11-14", "~", "." + "x" * 99])
+def test_a_log_with_any_suffix_is_read_or_named(members, suffix):
+    mgt1 = members[0]
+    text, index = write(mgt1, [(0, b"a\n")], suffix)
+    write(mgt1, [(1, b"b\n")])
+    for other in ("n1-bmc", "n1.cblx"):
+        write(mgt1, [(0, b"other\n")], suffix, other)
+    assert log(mgt1) == ["a", "b"]
+    index.unlink()
+    answer = ask(mgt1)
+    assert (answer.rc, texts(answer)) == (1, ["b"]) and f"{text} was skipped because it has no index" in answer.err
+
+
+@pytest.mark.needs("root")
+def test_logdirectory_and_the_default_folder_are_one_log(world):
+    mgt1 = world.agent("mgt1", start=False, name="mgt1")
+    default, settings = pathlib.Path(mgt1.home, "var-log/confluent"), pathlib.Path(mgt1.home, "service.cfg")
+    write(mgt1, [(0, b"0\n")], ".1")
+    write(mgt1, [(1, b"1\n"), (2, b"2\n")])
+    shutil.copytree(folder(mgt1).parent, default)
+    for times in ((3, 6, 7), (4, 5, 8)):
+        write(mgt1, [(at, b"%d\n" % at) for at in times])
+        # The two folders change places.
+        replace(default, folder(mgt1).parent.rename)
+        default.with_name("elsewhere").rename(folder(mgt1).parent)
+    mgt1.enter = ["unshare", "--mount", "sh", "-ec", 'mount -n --bind "$0" /var/log; exec "$@"', str(default.parent)]
+    mgt1.config["hardware"] = {"folder": mgt1.home}
+    mgt1.start()
+    mgt1.invite("mgt2")
+    mgt1.run("nodedefine n1")
+    assert log(mgt1) == list("012458")
+    settings.write_text(f"[globals]\r\nLogDirectory: {folder(mgt1).parent}/ \r\n", "ascii")
+    for count in range(11):
+        assert log(mgt1, "-n", str(count)) == list("012345678")[-count:]
+    settings.write_text("[globals]\nlogdirectory = logs\n", "ascii")
+    answer = ask(mgt1)
+    assert (answer.rc, texts(answer)) == (1, list("012458")) and "invalid logdirectory 'logs'" in answer.err
 
 
 def replace(path, make_other):
@@ -266,6 +376,10 @@ def test_members_that_cannot_be_asked_are_named(world):
     assert answer.err.startswith("Warning: mgt2: could not be queried: ")
     assert json.loads(ask(mgt1, "--json").out) == {
         "log": [{"at": T0 + 9000, "member": "mgt1", "text": "here"}], "complete": False}
+    use_released(mgt2, release="0.5.0").start()
+    world.settled([mgt1, mgt2])
+    assert log(mgt1, "-n", "2") == log(mgt2, "-n", "2") == ["x" * 999, "here"]
+    assert mgt2.term() == 0
     del mgt2.config["hardware"]
     use_released(mgt2, release="0.4.0").start()
     world.settled([mgt1, mgt2])
@@ -283,8 +397,9 @@ def test_it_needs_no_quorum(world):
 
 
 def rotate_logs(server):
-    server.agent.config["hardware"]["logs"] = str(server.confluent.logs)
-    with open(os.path.join(server.folder, "service.cfg"), "a", encoding="ascii") as f:
+    settings = pathlib.Path(server.folder, "service.cfg")
+    settings.write_text(re.sub("logdirectory = .*", r"\g<0>/moved", settings.read_text("ascii")), "ascii")
+    with open(settings, "a", encoding="ascii") as f:
         f.write(f"[log]\nwhen = {'D' if server.title == 'mgt1' else 'S'}\nmax_bytes = 8192\nbackup_count = 999\n")
 
 
@@ -292,7 +407,7 @@ def rotate_logs(server):
 @pytest.mark.real_confluent
 @pytest.mark.takes(60)
 def test_what_confluent_has_written_and_rotated(new_site):
-    """mgt1 rotates by size, and mgt2 by time."""
+    """mgt1 rotates by size, and mgt2 by time. Their logdirectory is not confluent's default."""
     site = new_site(confluent=followers(rotate_logs)).start(2)
     agent, expected = site.agents[0], []
 
@@ -308,7 +423,7 @@ def test_what_confluent_has_written_and_rotated(new_site):
             site.confluents.serial.print(f"\x1b[1m{line}\x1b[0m")
             expected.append(f"{server}: {line}")
             wait_until(lambda: expected[-1] in ask(agent, "-n", "3").out, DEADLINE, "the line", every=0.3)
-        assert list(server.confluent.logs.glob("consoles/n1.cbl.*"))
+        assert list(server.confluent.logs.glob("moved/consoles/n1.cbl.*"))
     for member in site.agents:
         answer = ask(member)
         assert (answer.rc, answer.err) == (0, "") and "mgt2: [console connected]" in answer.out
