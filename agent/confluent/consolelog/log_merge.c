@@ -312,6 +312,11 @@ enum log_step log_merge_next(struct log_merge *merge, struct log_item *ret)
 	announced -= merge->repeats;
 	merge_pop_repeats(merge, oldest);
 	source_pop(oldest);
+	/* A shared log grows between the reads of two members, so one may have enough later lines by itself. */
+	for (size_t i = 0; i < merge->n && merge->lines; i++) {
+		if (merge->sources[i].line && merge->sources[i].announced == merge->lines)
+			return LOG_STEP_AGAIN;
+	}
 	return announced > merge->lines ? LOG_STEP_AGAIN : LOG_STEP_LINE;
 }
 

@@ -1,6 +1,7 @@
 """collective console-log: the logs of one console from all members."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -33,7 +34,7 @@ def write(member, records, suffix="", node="n1"):
     """Appends (seconds after T0, bytes) or (seconds, bytes, event), and returns the paths of the text and the index."""
     paths = folder(member) / f"{node}{suffix}", folder(member) / f"{node}.cbl{suffix}"
     folder(member).mkdir(parents=True, exist_ok=True)
-    with paths[0].open("ab") as text, paths[1].open("ab") as index:
+    with paths[0].open("ab", buffering=0) as text, paths[1].open("ab") as index:
         for at, data, *event in records:
             text.write(b"[11/14 22:13:20 " if event else b"")
             index.write(struct.pack(">BBIHIBBH", 16, 2 + len(event), text.tell(), len(data), T0 + at, sum(event), 0, 0))
@@ -206,6 +207,20 @@ def test_a_line_on_shared_storage_is_printed_once(members, sharing):
             os.link(path, folder(member) / path.name)
     for count in range(9):
         assert log(members[2], "-n", str(count)) == ["own", "own", "same", "same", "a", "b", "c"][-count:]
+
+
+def test_the_latest_lines_of_a_growing_shared_log_have_no_gap(members):
+    numbers = itertools.count()
+    for path in write(members[0], [(0, b"%d\n" % next(numbers)) for _ in range(10)]):
+        for member in members[1:]:
+            folder(member).mkdir(parents=True, exist_ok=True)
+            os.link(path, folder(member) / path.name)
+    for _ in range(5):
+        with members[2].spawn("console-log", "n1", "-n", "10") as command:
+            while command.poll() is None:
+                write(members[0], [(0, b"%d\n" % next(numbers))])
+            lines = [int(line.split()[-1]) for line in command.stdout]
+        assert lines == list(range(lines[0], lines[0] + 10))
 
 
 def test_root_reads_the_log_of_a_node_that_is_gone(members):
