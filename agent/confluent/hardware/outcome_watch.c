@@ -62,6 +62,7 @@ static const struct db *watch_db(const struct outcome_watch *w)
 {
 	struct api_age age;
 
+	/* cppcheck-suppress returnDanglingLifetime ; the result does not point into age */
 	return w->config.database->read(&age, NULL, w->config.database->arg);
 }
 
@@ -135,12 +136,13 @@ void outcome_watch_answer(struct outcome_watch *w, const char *path, const struc
 	const char *nodes = one ? one : text_after(path, "/noderange/");
 	const char *resource = nodes ? strchr(nodes, '/') : NULL;
 	CLEANUP(json_wipep) json *answer = NULL;
-	const json *part;
 
 	if (!resource || !resource_needs_bmc(resource) || frame->type != FRAME_JSON ||
 		frame->len > FRAME_MAX || json_parse(frame->body, frame->len, &answer, NULL) < 0)
 		return;
 	if (json_is_object(json_get(answer, "databynode"))) {
+		const json *part;
+
 		json_foreach (part, json_get(answer, "databynode"))
 			watch_note_answer(w, json_name(part), resource, part);
 	} else if (one && !json_get(answer, "_requestdone") && !json_get(answer, "item")) {
