@@ -44,7 +44,8 @@ void log_query_write(const struct log_query *query, json *object);
 /* Writes the messages to `out`. Blocks until all are written, or a write fails. */
 void log_read(struct log_folder *folder, const struct log_query *query, int out);
 
-/* Confluent has no request for the state of a console, and a session would make it connect. But it logs each change. */
+/* Confluent has no request for the state of a console, and a session would make it connect. But it logs when a console
+ * connects, and when it is lost. It does not log that it has closed one for new attributes. */
 enum log_console {
 	LOG_CONSOLE_UNKNOWN,
 	LOG_CONSOLE_NO_RECORD, /* it was never connected, or its log was removed */

@@ -41,6 +41,7 @@ struct log_poll {
 	size_t n;
 	enum log_console consoles[POLL_MAX];
 	struct timespec started; /* confluent has; zero: it is not known */
+	time_t false_start; /* a start that has been in the future, because the clock was set back */
 	struct disk_facts disk;
 	bool full;
 };
@@ -52,10 +53,11 @@ struct outcome_watch {
 	struct loop_timer *timer;
 	struct worker *worker; /* NULL: it was not needed so far */
 	bool polling;
-	uint32_t next;	  /* the node to visit */
-	bool visited_all; /* a node without an outcome has come to this member since */
-	char *folder;	  /* of the report */
-	struct timespec started;
+	uint32_t next;		 /* the node to visit */
+	bool visited_all;	 /* a node without an outcome has come to this member since */
+	char *folder;		 /* of the report */
+	struct timespec started; /* of the last poll, like the next */
+	time_t false_start;
 };
 
 static const struct db *watch_db(const struct outcome_watch *w)
@@ -164,6 +166,8 @@ static int poll_run(void *data, struct err *err)
 	if (stat(p->socket, &st) < 0)
 		return 0;
 	p->started = st.st_mtim;
+	if (st.st_mtime > clock_wall() / USEC_PER_SEC)
+		p->false_start = st.st_mtime;
 	if (log_folder_resolve(&p->folder, err) < 0 || statvfs(p->folder.path, &fs) < 0)
 		return 0;
 	p->disk = (struct disk_facts){
@@ -174,7 +178,8 @@ static int poll_run(void *data, struct err *err)
 	/* A confluent that runs as root may use the reserved blocks. */
 	p->full = p->disk.size &&
 		  (st.st_uid ? p->disk.free : (uint64_t)fs.f_bfree * fs.f_frsize) < DISK_FULL;
-	log_read_consoles(&p->folder, p->started.tv_sec, p->nodes, p->n, p->consoles);
+	log_read_consoles(&p->folder, st.st_mtime == p->false_start ? 0 : st.st_mtime, p->nodes,
+		p->n, p->consoles);
 	return 0;
 }
 
@@ -191,22 +196,37 @@ static void poll_free(void *data)
 
 /* ---- the logs, on the loop ---- */
 
+static enum outcome_console watch_last_console(const struct outcome_watch *w, const char *node)
+{
+	enum outcome_console last = w->visited_all ? OUTCOME_NO_CONSOLE : OUTCOME_CONSOLE_UNKNOWN;
+
+	outcomes_find(w->outcomes, node, &last);
+	return last;
+}
+
+/* While a console can't be judged, one that was down remains one that has yet to connect. */
+static enum outcome_console watch_unjudged_console(const struct outcome_watch *w, const char *node)
+{
+	const enum outcome_console last = watch_last_console(w, node);
+
+	return last == OUTCOME_NO_CONSOLE || last == OUTCOME_CONSOLE_DOWN ? OUTCOME_NO_CONSOLE
+									  : OUTCOME_CONSOLE_UNKNOWN;
+}
+
 static enum outcome_console watch_console(
 	const struct outcome_watch *w, const struct log_poll *p, size_t i)
 {
-	const int64_t age = clock_wall() / USEC_PER_SEC - p->started.tv_sec;
-	enum outcome_console last = OUTCOME_NO_CONSOLE;
-	const bool known = outcomes_find(w->outcomes, p->nodes[i], &last);
+	const bool young = clock_wall() / USEC_PER_SEC < p->started.tv_sec + YOUNG_SECONDS;
+	const enum outcome_console last = watch_last_console(w, p->nodes[i]);
 
-	/* After the clock was set back, new records seem older than confluent. */
-	if (p->consoles[i] == LOG_CONSOLE_UNKNOWN || age < 0)
-		return OUTCOME_NO_CONSOLE;
+	if (p->consoles[i] == LOG_CONSOLE_UNKNOWN)
+		return watch_unjudged_console(w, p->nodes[i]);
 	if (p->consoles[i] == LOG_CONSOLE_CONNECTED)
 		return OUTCOME_CONSOLE_CONNECTED;
 	if (p->consoles[i] == LOG_CONSOLE_DOWN)
 		return OUTCOME_CONSOLE_DOWN;
 	/* A quiet console stays connected when its log is removed, so only one that has had to connect lately is down. */
-	if (last == OUTCOME_NO_CONSOLE && (age < YOUNG_SECONDS || (!known && w->visited_all)))
+	if (last == OUTCOME_NO_CONSOLE || (last == OUTCOME_CONSOLE_UNKNOWN && young))
 		return OUTCOME_CONSOLE_DOWN;
 	return last;
 }
@@ -258,6 +278,7 @@ static void watch_on_polled(int rc UNUSED, const char *why UNUSED, void *arg)
 		outcomes_note_console(w->outcomes, p->nodes[i], watch_console(w, p, i),
 			loop_now(w->config.rt->loop));
 	w->polling = false;
+	w->false_start = p->false_start;
 	if (w->next == 0 && watch_db(w))
 		w->visited_all = true;
 	watch_take_disk(w, p);
@@ -277,6 +298,7 @@ static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, stru
 	const bool has_consoles = p && w->config.has_consoles(w->config.arg);
 	const usec_t now = loop_now(w->config.rt->loop);
 	size_t counted = 0;
+	const char *name;
 	uint32_t node;
 
 	for (size_t visits = 0; visits < VISITS_MAX && counted < POLL_MAX; visits++) {
@@ -288,11 +310,14 @@ static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, stru
 		if (!watch_counts_node(w, db, node))
 			continue;
 		counted++;
-		if (has_consoles && node_is_logged(db, node))
-			p->nodes[p->n++] = xstrdup(db_node_name(db, node));
+		name = db_node_name(db, node);
+		if (!node_is_logged(db, node))
+			outcomes_note_console(w->outcomes, name, OUTCOME_NO_CONSOLE, now);
+		else if (has_consoles)
+			p->nodes[p->n++] = xstrdup(name);
 		else
 			outcomes_note_console(
-				w->outcomes, db_node_name(db, node), OUTCOME_NO_CONSOLE, now);
+				w->outcomes, name, watch_unjudged_console(w, name), now);
 	}
 }
 
@@ -307,6 +332,7 @@ static struct log_poll *watch_make_poll(struct outcome_watch *w)
 		return NULL;
 	p = xcalloc(1, sizeof(*p));
 	p->watch = w;
+	p->false_start = w->false_start;
 	p->folder = log_folder_of(rt->conf);
 	p->socket = xstrdup(rt->conf->hardware.socket);
 	return p;

@@ -26,7 +26,12 @@
 /* A sound console needs less to connect. */
 #define OUTCOMES_CONNECT (30 * USEC_PER_SEC)
 
-enum outcome_console { OUTCOME_NO_CONSOLE, OUTCOME_CONSOLE_DOWN, OUTCOME_CONSOLE_CONNECTED };
+enum outcome_console {
+	OUTCOME_NO_CONSOLE, /* it is not connected, and need not be */
+	OUTCOME_CONSOLE_UNKNOWN,
+	OUTCOME_CONSOLE_DOWN,
+	OUTCOME_CONSOLE_CONNECTED,
+};
 
 struct outcome_verdict {
 	uint64_t requested, failed; /* nodes, by their last request */

@@ -114,13 +114,16 @@ def test_a_full_log_disk_is_announced_and_is_an_outage_until_confluent_restarts(
         os.posix_fallocate(filler.fileno(), 0, SIZE * 92 // 100)
     assert "backup_count" in wait_finding(mgt3.agent, "log_disk", "mgt1")["remedy"]
     assert findings(mgt3.agent, "outage") == []
+    # The pause keeps the guard from killing confluent.
+    assert mgt3.agent.collective("pause").rc == 0
+    with results.full_log_disk(mgt1), results.full_log_disk(mgt2):
+        for server in mgt1, mgt2:
+            assert " full" in wait_finding(mgt3.agent, "outage", server.title)["text"]
+    wait_no_finding(mgt3.agent, "log_disk", deadline=60)
+    holds_for(lambda: len(findings(mgt3.agent, "outage")) == 2, DELAY, "both outages go on")
     with mgt1.may_lose("confluent"), mgt2.may_lose("confluent"):
-        with results.full_log_disk(mgt1), results.full_log_disk(mgt2):
-            for server in mgt1, mgt2:
-                assert " full" in wait_finding(mgt3.agent, "outage", server.title)["text"]
-            wait_until(lambda: managed(site, mgt3) == results.NODES, 60, "the nodes to move")
-        wait_no_finding(mgt3.agent, "log_disk")
-        assert len(findings(mgt3.agent, "outage")) == 2
+        assert mgt3.agent.collective("resume").rc == 0
+        wait_until(lambda: managed(site, mgt3) == results.NODES, 60, "the nodes to move")
         restart_until_ok(site, mgt1, mgt2)
 
 
@@ -148,6 +151,19 @@ def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_si
     restart_until_ok(site, mgt1, mgt2, mgt3)
 
 
+@pytest.mark.confluent
+@pytest.mark.takes(100)
+def test_consoles_that_never_connect_count_on_an_old_confluent(new_site):
+    site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"})
+    mgt1 = site.servers[0]
+    os.utime(mgt1.socket, (time.time() - 86400,) * 2)
+    with results.without_bmcs(site, mgt1):
+        site.run("nodedefine new[1:3] bmc={node}-bmc collective.manager=mgt1")
+        wait_until(lambda: "collective_consoles_down 2" in metrics(mgt1), CONSOLES, "the two known consoles")
+        site.run("nodeattrib new[1:3] console.method=ipmi")
+        wait_until(lambda: "collective_consoles_down 5" in metrics(mgt1), CONSOLES, "the new consoles")
+
+
 @pytest.mark.parametrize("size", [1, 2])
 def test_an_expression_without_a_value_is_stored_with_a_warning_and_reported(new_site, size):
     def warning(line):
@@ -166,7 +182,6 @@ def test_an_expression_without_a_value_is_stored_with_a_warning_and_reported(new
     wait_no_finding(member, "broken_attributes")
     assert "power.ps1.pdu" in warning("nodeattrib n2 power.ps1.pdu=pdu{rack}")
     assert "power.ps1.pdu of n2" in wait_finding(member, "broken_attributes")["text"]
-
 
 
 def with_former_bridge(server):
