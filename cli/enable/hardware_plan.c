@@ -1,7 +1,11 @@
 #include "config.h"
 #include "cli/enable/hardware_plan.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <string.h>
+
+#define OLDEST_FOLLOWER "3.9"
 
 /* True: confluent uses its folder as a server of its own, or will at its next start. */
 static bool plan_is_first(const struct hardware_facts *f)
@@ -53,10 +57,20 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 	return 0;
 }
 
+bool hardware_plan_is_too_old(const char *version)
+{
+	return version && isdigit((unsigned char)*version) &&
+	       strverscmp(version, OLDEST_FOLLOWER) < 0;
+}
+
 const char *hardware_plan_why_fed(const struct hardware_facts *f)
 {
 	if (f->feed)
 		return "confluent runs in fed mode, as requested by --feed";
+	/* One that an earlier release has made a follower stays one. */
+	if (f->too_old && !f->loaded)
+		return "confluent runs in fed mode, because it is too old to follow the agent: "
+		       "upgrade it to " OLDEST_FOLLOWER " or later";
 	if (f->other_version)
 		return "confluent runs in fed mode, because its protocol version is not v4";
 	if (f->other_port)

@@ -55,6 +55,7 @@ struct hardware_facts {
 	bool no_tool;	    /* there is no confluentdbutil */
 	bool other_port;    /* member.port is not the one that confluent connects to */
 	bool other_version; /* of the protocol, in confluent's greeting */
+	bool too_old;	    /* see hardware_plan_is_too_old() */
 	/* What can be imported. */
 	bool imported; /* confluent's database was, with its users: what was deleted since must not return */
 	bool pending; /* an earlier attempt has left confluent's nodes in its database */
@@ -83,6 +84,8 @@ enum hardware_step {
 	STEP_NO_IMPORT = 1 << 16, /* say that the database is not imported again */
 };
 
+/* True: this version of confluent is older than any that can follow. NULL: it is unknown. */
+bool hardware_plan_is_too_old(const char *version);
 /* The sentence that says why confluent is fed; NULL: it is to follow. */
 const char *hardware_plan_why_fed(const struct hardware_facts *f);
 /* True: confluent's own database is to be imported, with its nodes or only with its users and its UUID. */

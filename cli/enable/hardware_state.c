@@ -133,6 +133,7 @@ int hardware_state_read(
 	struct call *call, const char *dump, struct hardware_state *ret, struct err *err)
 {
 	struct hardware_facts *f = &ret->facts;
+	CLEANUP(freep) char *home_version = NULL;
 	bool home_other = false, behind_other = false;
 	int rc = 0;
 
@@ -149,11 +150,12 @@ int hardware_state_read(
 			state_read_files(ret);
 	}
 	f->dropin = server_dropin(&server_paths, &f->ran);
-	f->at_home = server_ask(call->socket, NULL, &home_other) == SERVER_IS_CONFLUENT;
+	f->at_home = server_ask(call->socket, &home_version, &home_other) == SERVER_IS_CONFLUENT;
 	if (!f->at_home)
 		hardware_state_ask_agent(ret);
 	f->elsewhere = !text_eq(ret->socket, DEFAULT_SOCKET);
 	f->behind = server_ask(ret->socket, &ret->version, &behind_other) != SERVER_NOBODY;
 	f->other_version = home_other || behind_other;
+	f->too_old = hardware_plan_is_too_old(f->at_home ? home_version : ret->version);
 	return rc;
 }

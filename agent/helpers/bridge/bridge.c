@@ -64,7 +64,7 @@ static const struct sm_state states[] = {
 	[BRIDGE_LOADING] = {"loading",
 		"Confluent is loading the database, and does not answer requests.",
 		{{"it has acknowledged the database", BRIDGE_FOLLOWING},
-			{"the connection was closed", BRIDGE_WAITING}}},
+			{"the load has failed, or the connection was closed", BRIDGE_WAITING}}},
 	[BRIDGE_FOLLOWING] = {"following", "Confluent gets each change, and sends its own writes.",
 		{{"the connection was closed", BRIDGE_WAITING}}},
 };
@@ -81,6 +81,8 @@ void bridge_move(struct bridge *b, enum bridge_state to, const char *reason)
 	loop_defer_schedule(b->work);
 	if (b->sm.state == (int)to)
 		return;
+	if (to == BRIDGE_ABSENT)
+		b->refuses = false;
 	log_info("bridge", "confluent: %s -> %s (%s)", sm_name(&b->sm),
 		bridge_machine.states[to].name, reason);
 	sm_move(&b->sm, (int)to, loop_now(b->loop), "%s", reason);
@@ -113,6 +115,16 @@ static bool bridge_has_silenced(const struct bridge *b)
 	return b->exit_by && b->compliance.muted && b->sm.state != BRIDGE_LOADING;
 }
 
+static const char *bridge_trouble(const struct bridge *b)
+{
+	if (!b->refuses)
+		return b->sm.trouble;
+	if (b->failed_loads > FAILED_LOADS_MAX)
+		return "it refuses the database even without nodes; see /var/log/confluent/stderr";
+	return "it has failed to load the database, and gets it again; see "
+	       "/var/log/confluent/stderr";
+}
+
 static json *bridge_describe(const struct bridge *b, usec_t now)
 {
 	usec_t silent_since = b->follower ? follower_silent_since(b->follower) : USEC_NEVER;
@@ -137,7 +149,7 @@ static json *bridge_describe(const struct bridge *b, usec_t now)
 	compliance_report(&b->compliance, &b->allow, &status);
 	err_set(&status.reason, 0, "%s", b->sm.reason);
 	err_set(&status.trouble, 0, "%s",
-		now - silent_since >= HANGS ? "it acknowledges no message" : b->sm.trouble);
+		now - silent_since >= HANGS ? "it acknowledges no message" : bridge_trouble(b));
 	if (name)
 		err_set(&status.warning, 0,
 			"confluent rejected %zu of the nodes, groups and users, such as %s; see "

@@ -14,6 +14,8 @@
 #include "core/sm.h"
 
 #define TOKEN_LEN 32
+/* After so many failed loads the next one has no nodes, which follow by calls. */
+#define FAILED_LOADS_MAX 2
 
 struct stream;
 
@@ -45,6 +47,7 @@ struct bridge {
 	struct list greetings;
 	struct follower *follower; /* NULL: confluent is not connected */
 	unsigned failed_loads;	   /* in a row */
+	bool refuses; /* the last load has failed, and confluent has not stopped since */
 	struct list commits;
 	struct list held; /* reports that wait for the lease, or for their turn */
 	json *lost;	  /* reports that the agent has yet to record: the nodes for each reason */
@@ -68,8 +71,6 @@ void invite_on_timer(void *arg);
 void greeting_begin(struct bridge *b, int fd, struct stream *agent);
 void greetings_free(struct bridge *b);
 
-/* Confluent has asked to follow. True: call follower_begin(). Ends a load that confluent has abandoned. */
-bool follower_admit(struct bridge *b);
 /* Takes a connection on which confluent has asked to follow, and sends the database. */
 void follower_begin(struct bridge *b, struct stream *stream);
 void follower_end(struct bridge *b, const char *why);

@@ -26,8 +26,9 @@
 #define CALL_PAUSE   (50 * USEC_PER_MSEC)
 #define PROBES	     3
 #define DATABASE_MAX ((size_t)2 << 30)
-/* Then the next load has no nodes, which follow by calls. */
-#define FAILED_LOADS_MAX 2
+#define LOAD_POLL    (200 * USEC_PER_MSEC)
+/* A load has failed if confluent answers so many polls without acknowledging it. */
+#define LOAD_POLLS 10
 
 struct follower {
 	struct bridge *b;
@@ -37,8 +38,9 @@ struct follower {
 	bool unacknowledged;
 	struct loop_timer *keepalive;
 	bool loaded;
-	bool from_v4; /* false until confluent has told its version, after the load */
-	bool crossed; /* confluent has asked to follow again during the load */
+	bool from_v4;	/* false until confluent has told its version, after the load */
+	bool polling;	/* the request of `dialog` is a poll during the load */
+	unsigned polls; /* that were answered after all of the load was sent */
 	enum { CALL_NONE, CALL_SENT, CALL_PROBED } call;
 	usec_t called_at; /* the end of the last call with a probe */
 	struct loop_timer *pause;
@@ -50,9 +52,36 @@ struct follower {
 	struct dialog *console; /* opens one; NULL: none does */
 };
 
+static void follower_fail_load(struct bridge *b, const char *why)
+{
+	b->failed_loads++;
+	b->refuses = true;
+	follower_end(b, why);
+}
+
 /* ---- requests at confluent's socket ---- */
 
 static void follower_ask(void *arg);
+
+/* A confluent that has refused or abandoned a load says nothing, and may leave its connection open. But it answers requests,
+ * which one that is loading does not. Answers are counted rather than time, so that a slow server is not misjudged. */
+static void follower_on_poll(const struct dialog_answer *answer, void *arg)
+{
+	struct follower *f = arg;
+
+	f->polling = false;
+	if (f->loaded) {
+		follower_ask(f);
+		return;
+	}
+	if (answer->rc == 0 && stream_queued(f->stream) == 0)
+		f->polls++;
+	if (f->polls < LOAD_POLLS) {
+		loop_timer_after(f->again, LOAD_POLL);
+		return;
+	}
+	follower_fail_load(f->b, "it has refused or abandoned the load");
+}
 
 static void follower_on_attributes(const struct dialog_answer *answer, void *arg)
 {
@@ -116,14 +145,20 @@ static void follower_on_probe(const struct dialog_answer *answer, void *arg)
 static void follower_ask(void *arg)
 {
 	struct follower *f = arg;
-	const char *path = f->call	   ? mirror_probe(f->b->mirror)
-			   : f->attributes ? "/version"
-					   : "/nodegroups/everything/attributes/all";
+	const char *path = "/version";
+	dialog_fn *done = follower_on_version;
 
-	dialog_ask(f->dialog, dialog_request("retrieve", NULL, "%s", path), ASK_TIMEOUT,
-		f->call		? follower_on_probe
-		: f->attributes ? follower_on_version
-				: follower_on_attributes);
+	if (!f->loaded) {
+		f->polling = true;
+		done = follower_on_poll;
+	} else if (f->call) {
+		path = mirror_probe(f->b->mirror);
+		done = follower_on_probe;
+	} else if (!f->attributes) {
+		path = "/nodegroups/everything/attributes/all";
+		done = follower_on_attributes;
+	}
+	dialog_ask(f->dialog, dialog_request("retrieve", NULL, "%s", path), ASK_TIMEOUT, done);
 }
 
 static void follower_on_console_left(const struct dialog_answer *answer UNUSED, void *arg)
@@ -241,7 +276,9 @@ static void follower_on_receipt(struct follower *f)
 	if (!f->loaded) {
 		f->loaded = true;
 		f->b->failed_loads = 0;
-		follower_ask(f);
+		f->b->refuses = false;
+		if (!f->polling)
+			loop_timer_after(f->again, 0);
 	} else if (f->call == CALL_SENT && mirror_probe(f->b->mirror)) {
 		f->call = CALL_PROBED;
 		follower_ask(f);
@@ -294,9 +331,10 @@ static void follower_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 {
 	const struct follower *f = arg;
 
-	f->b->failed_loads += !f->loaded;
-	follower_end(f->b, f->loaded ? "it has closed its connection"
-				     : "it has closed its connection during the load");
+	if (f->loaded)
+		follower_end(f->b, "it has closed its connection");
+	else
+		follower_fail_load(f->b, "it has closed its connection during the load");
 }
 
 /* ---- life ---- */
@@ -339,27 +377,6 @@ static int follower_send_database(struct follower *f)
 	return rc;
 }
 
-/*
- * A join and confluent's own attempt may cross; the second connection would only make it load again. One that goes on asking
- * has abandoned the load and left its connection open, as version 4 does when Python collects the task that loads.
- */
-bool follower_admit(struct bridge *b)
-{
-	struct follower *f = b->follower;
-
-	if (!f)
-		return b->surveyed;
-	if (f->loaded)
-		return false;
-	if (!f->crossed) {
-		f->crossed = true;
-		return false;
-	}
-	b->failed_loads++;
-	follower_end(b, "it has abandoned the load");
-	return b->surveyed;
-}
-
 void follower_begin(struct bridge *b, struct stream *stream)
 {
 	static const struct stream_limits limits = {
@@ -375,6 +392,7 @@ void follower_begin(struct bridge *b, struct stream *stream)
 	f->again = loop_timer_new(b->loop, "probe", follower_ask, f);
 	f->keepalive = loop_timer_new(b->loop, "keepalive", follower_on_keepalive, f);
 	f->pause = loop_timer_new(b->loop, "pause", follower_wake, f);
+	loop_timer_after(f->again, LOAD_POLL);
 	stream_set_user(stream, &limits, &ops, f);
 	bridge_move(b, BRIDGE_LOADING,
 		b->failed_loads >= FAILED_LOADS_MAX ? "without nodes, since loads have failed"

@@ -173,7 +173,8 @@ static void greeting_on_readable(struct buf *received, void *arg)
 		return;
 	}
 	operation = message_text(first, "collective/operation");
-	if (text_eq(operation, "connect") && follower_admit(g->b)) {
+	/* A join and confluent's own attempt may cross; the second connection would only make it load again. */
+	if (text_eq(operation, "connect") && !g->b->follower && g->b->surveyed) {
 		follower_begin(g->b, TAKE(g->stream));
 		greeting_free(g);
 		return;

@@ -1092,10 +1092,12 @@ void mirror_done(struct mirror *m, bool applied)
  * What confluent is to have of an entry, and the database for a load.
  */
 
-/* Confluent names its attributes only when it has a leader, and refuses a whole load for one that it does not know. These
- * are unknown to 3.15, so they follow by calls. */
-static const char *const recent_attributes[] = {"deployment.state_last_updated",
-	"deployment.storage", "net.extra_settings", "pubkeys.tls_lifetime"};
+/* Confluent names its attributes only when it has a leader, and refuses a whole load for one that it does not know. So a load
+ * has only those of 3.9, the oldest version that can follow. These later ones follow by calls if confluent names them. */
+static const char *const recent_attributes[] = {"deployment.client_ip", "deployment.lock",
+	"deployment.state_last_updated", "deployment.storage",
+	"hardwaremanagement.manager_tls_name", "id.index", "net.extra_settings", "net.mtu",
+	"net.vlan_id", "pubkeys.tls", "pubkeys.tls_lifetime", "snmp.privacyprotocol"};
 
 static bool view_takes(const struct mirror *m, const char *attribute, bool loading)
 {
@@ -1183,6 +1185,9 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 
 	if (!node)
 		return NULL;
+	/* Until the pinned certificate follows, confluent must not accept another one in its place. */
+	if (loading && node_has(node, "pubkeys.tls"))
+		json_set_str(view_replace(node, "pubkeys.addpolicy"), "value", "manual");
 	for (const json *at = json_first(node), *next; at; at = next) {
 		next = json_next(at);
 		if (!view_takes(m, json_name(at), loading) ||

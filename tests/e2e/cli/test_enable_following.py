@@ -115,6 +115,15 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
     wait_until(lambda: hardware(server, "show")["fed"] == 1, 20, "confluent to be fed")
 
 
+def test_the_dry_run_says_that_confluent_is_too_old_to_follow(server):
+    server.write("/etc/confluent-protocol", "--version 3.8.2")
+    server.run("systemctl", "restart", "confluent")
+    wait_until(lambda: "3.8.2" in str(server.protocol(HOME, "retrieve", "/version")), 20, "confluent to answer")
+    rc, out, said = server.ask("collective", "hardware", "enable", "--dry-run")
+    assert rc == 0 and "too old to follow the agent: upgrade it to 3.9" in said, said
+    assert "In fed mode" in out and "as a follower" not in out
+
+
 def test_nothing_is_stopped_before_it_is_known_to_work(server):
     def expect_refusal(text):
         for option in ("--dry-run", "--yes"):

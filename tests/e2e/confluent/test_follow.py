@@ -15,7 +15,7 @@ from harness.confluent import CONFLUENT, answers_in_upper_case
 from harness.confluents import StandIns
 from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
-from harness.follower_link import LENGTH, Link, sized
+from harness.follower_link import LENGTH, sized
 from harness.following import DEADLINE, make_certificate
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.process import Process
@@ -356,31 +356,6 @@ def test_a_request_for_a_member_without_confluent_fails_with_a_sentence(followin
     finally:
         third.start("confluent")
         following.serving()
-
-
-@pytest.mark.stand_in
-def test_a_load_that_confluent_has_abandoned_gives_way_to_the_next(stand_ins):
-    server = stand_ins.servers[1]
-
-    def is_admitted():
-        with Link.greeted(server.connect(LEADER, server.folder)) as frames:
-            frames.send(recorded(server.version)["port"]["connect"])
-            return "cryptkey" in frames.receive()
-
-    def loads_begun():
-        return server.process("bridge").text.count("-> loading")
-
-    assert [is_admitted(), is_admitted()] == [False, False]
-    before = loads_begun()
-    server.control("hold_load", True)
-    try:
-        server.control("disconnect")
-        wait_until(lambda: loads_begun() > before, DEADLINE, "the load to begin")
-        # the first may have crossed a join
-        assert [is_admitted(), is_admitted()] == [False, True]
-    finally:
-        server.control("hold_load", False)
-    stand_ins.serving()
 
 
 @pytest.mark.parametrize("certificate", ["another", "none"])

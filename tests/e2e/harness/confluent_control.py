@@ -1,5 +1,5 @@
 """What follower.Control is to the stand-in, for a real confluent: nodes reach it by DHCP, SSDP and HTTP, and changes
-are asked for at its socket. It has no faults that would change the program: drop, hold_load, send."""
+are asked for at its socket. It has no faults that would change the program: drop, hold_load, refuse_loads, send."""
 
 import base64
 import contextlib
@@ -86,6 +86,9 @@ class Control:
 
     def disconnect(self):
         self.inside("disconnect")
+
+    def forget_attribute(self, name):
+        self.inside("forget_attribute", name)
 
     def see(self, devices):
         def settle():

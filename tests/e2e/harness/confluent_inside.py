@@ -103,6 +103,10 @@ def disconnect():
         copy.shutdown(socket.SHUT_RDWR)
 
 
+def forget_attribute(name):
+    del configmanager.allattributes.node[name]
+
+
 def is_detecting():
     return bool(discovery.runningevals)
 

@@ -23,6 +23,7 @@ class StandIns:
 
     needs_wire = False
     complaint = "failure:|Traceback"  # in the output of a server's processes
+    expected = None  # a line with this text is no complaint
 
     def __init__(self, prepare=None, versions=VERSIONS):
         self.prepare, self.versions = prepare, versions
@@ -58,6 +59,10 @@ class StandIns:
         """What the report of a failed test shows beside the output of the processes."""
         return ""
 
+    def complains(self, process):
+        lines = [line for line in process.text.splitlines() if re.search(self.complaint, line)]
+        return any(not self.expected or self.expected not in line for line in lines)
+
     def stop(self):
         """Ends all but the agents. Returns complaints, also about what a confluent has silently refused."""
         found = []
@@ -69,7 +74,7 @@ class StandIns:
                 except AssertionError:
                     failed = True
                 process.kill()
-                if failed or SANITIZER_REPORT.search(process.text) or re.search(self.complaint, process.text):
+                if failed or SANITIZER_REPORT.search(process.text) or self.complains(process):
                     found.append(f"{server} {process.title}: {process.text[-4000:]}")
         return found
 

@@ -279,6 +279,15 @@ class Control:
     def hold_load(self, held):
         (self.link.may_load.clear if held else self.link.may_load.set)()
 
+    def refuse_loads(self, refused):
+        self.link.refuses_loads = refused
+
+    def forget_attribute(self, name):
+        """It no longer knows the attribute, like an older version."""
+        answers = self.program.answers
+        answers["attributes"] = [frame for frame in answers["attributes"] if name not in frame]
+        self.database.known.remove(name)
+
     def drop(self, word):
         """The next call with this word in its arguments is acknowledged, and not applied."""
         self.link.to_drop = word

@@ -77,6 +77,8 @@ class Link:
         self.txcount = self.loads = self.joins = 0
         self.quorum = True
         self.to_drop = None
+        self.loading = None  # the connection of the last load, which stays open if that is refused
+        self.refuses_loads = False
         self.cost = 0
         self.failures, self.open_writes = [], {}
         self.file = os.path.join(folder, "cfg.json")
@@ -175,7 +177,10 @@ class Link:
         self.disconnect()
         members, settings, head = frames.receive(), frames.receive(), frames.receive()
         data = json.loads(frames.read(head["dbsize"]))
+        self.loading = frames
         self.may_load.wait()
+        if self.refuses_loads:
+            raise ConnectionError("the load is refused")
         with self.lock:
             self.database.load(data)
             if [name for name, m in members.items() if m.get("role") != "nonvoting"] != ["localhost"]:

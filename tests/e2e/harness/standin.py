@@ -1,6 +1,6 @@
 """A small program in confluent's place: it speaks the protocol of confluent's socket for nodes that exist in its memory
 only. Run as a program: standin.py SOCKET [--any] [--restarts] [--slow SECONDS] [--pace SECONDS] [--large BYTES] [--recorded]
-[--database FILE] [--protocol WORD].
+[--database FILE] [--protocol WORD] [--version WORD].
 
 --any: every node exists, without having been created. --slow: each answer takes that long. --pace: so does each of its
 frames. --large: length of a node's event log. --recorded: answers are those of conversations.py, where it has one.
@@ -222,7 +222,7 @@ class Connection(socketserver.BaseRequestHandler):
         parts = [p for p in path.split("/") if p]
         nodes = self.server.nodes
         if parts == ["version"]:
-            return [{"version": {"value": "stand-in"}}]
+            return [{"version": {"value": self.server.version}}]
         if parts and parts[0] in ("networking", "discovery"):
             return [{"item": {"href": self.server.server_address}}]
         if parts and parts[0] == "nodegroups":
@@ -331,12 +331,13 @@ def main():
     parser.add_argument("--recorded", action="store_true")
     parser.add_argument("--database")
     parser.add_argument("--protocol", default="v4")
+    parser.add_argument("--version", default="stand-in")
     options = parser.parse_args()
     if os.path.exists(options.socket):
         os.remove(options.socket)
     with Server(options.socket, Connection) as server:
         server.nodes = Nodes(options.any, options.database)
-        server.restarts, server.protocol = options.restarts, options.protocol
+        server.restarts, server.protocol, server.version = options.restarts, options.protocol, options.version
         server.slow, server.pace, server.large = options.slow, options.pace, options.large
         server.recorded = recorded() if options.recorded else {}
         server.serve_forever()

@@ -90,6 +90,10 @@ static const struct {
 		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, RETURNS | STEP_UNFOLLOW},
 	{"a follower that has got a new protocol", {FOLLOWING, .other_version = true},
 		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, RETURNS | STEP_UNFOLLOW},
+	{"a confluent that is too old", {OWN, .too_old = true},
+		STEP_READ | SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT, NULL, 0},
+	{"the same, which follows already", {FOLLOWING, .too_old = true}, 0, NULL,
+		RETURNS | STEP_UNFOLLOW},
 	{"enabled by 0.2.0", {FED, .member = true}, STEP_IMPORT | FOLLOWS, NULL, RETURNS},
 	{"the same, to stay fed", {FED, .member = true, .feed = true}, 0, NULL, RETURNS},
 	{"the same, on another port", {FED, .member = true, .other_port = true}, 0, NULL, RETURNS},
@@ -167,6 +171,16 @@ static const struct {
 START_TEST(the_state_of_a_unit_is_understood)
 {
 	ck_assert_int_eq(server_parse_unit(units[_i].text), units[_i].unit);
+}
+END_TEST
+
+START_TEST(versions_before_3_9_are_too_old)
+{
+	ck_assert(hardware_plan_is_too_old("3.8.12"));
+	ck_assert(!hardware_plan_is_too_old("3.9.0"));
+	ck_assert(!hardware_plan_is_too_old("3.14.4"));
+	ck_assert(!hardware_plan_is_too_old(""));
+	ck_assert(!hardware_plan_is_too_old(NULL));
 }
 END_TEST
 
@@ -530,6 +544,7 @@ static Suite *suite(void)
 
 	tcase_add_loop_test(t, what_is_found_decides_what_is_done, 0, (int)ARRAY_SIZE(found));
 	tcase_add_loop_test(t, the_state_of_a_unit_is_understood, 0, (int)ARRAY_SIZE(units));
+	tcase_add_test(t, versions_before_3_9_are_too_old);
 	tcase_add_test(t, confluent_is_recognised_by_its_service);
 	tcase_add_loop_test(t, service_cfg_is_edited_and_restored, 0, (int)ARRAY_SIZE(settings));
 	tcase_add_test(t, a_follower_gets_a_new_database_and_its_former_one_back);

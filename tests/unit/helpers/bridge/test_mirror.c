@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "expression/attribute.h"
 #include "tests/lib/suite.h"
 
 #define OWN   "\"collective.manager\":{\"value\":\"mgt1\"}"
@@ -185,6 +186,55 @@ static void teardown(void)
 	mirror_free(m);
 	json_free(TAKE(confluent));
 }
+
+static const char known_to_3_9[] =
+	" collective.manager collective.managercandidates console.logging console.method "
+	"crypted.grubpassword crypted.rootpassword crypted.selfapikey deployment.apiarmed "
+	"deployment.encryptboot deployment.pendingprofile deployment.profile "
+	"deployment.sealedapikey deployment.stagedprofile deployment.state deployment.state_detail "
+	"deployment.useinsecureprotocols discovery.nodeconfig discovery.passwordrules "
+	"discovery.policy dns.domain dns.servers enclosure.bay enclosure.extends enclosure.manager "
+	"groups hardwaremanagement.manager hardwaremanagement.method hardwaremanagement.port "
+	"hardwaremanagement.vlan id.model id.serial id.uuid info.note location.height "
+	"location.rack location.room location.row location.u net.bootable net.connection_name "
+	"net.hostname net.hwaddr net.interface_names net.ipv4_address net.ipv4_gateway "
+	"net.ipv4_method net.ipv6_address net.ipv6_gateway net.ipv6_method net.switch "
+	"net.switchport net.team_mode ntp.servers power.outlet power.pdu pubkeys.addpolicy "
+	"pubkeys.ssh pubkeys.tls_hardwaremanager secret.hardwaremanagementpassword "
+	"secret.hardwaremanagementuser secret.ipmikg secret.selfapiarmtoken secret.snmpcommunity "
+	"ssh.trustnodes trusted.subnets type ";
+
+START_TEST(a_load_has_what_the_oldest_confluent_knows_and_the_rest_follows)
+{
+	for (size_t i = 0; attribute_at(i); i++) {
+		const char *name = attribute_at(i)->name;
+		CLEANUP(freep) char *word = xasprintf(" %s ", name);
+		CLEANUP(freep) char *entry = xasprintf("{\"%s\":{\"value\":\"1\"}}", name);
+
+		/* These are patterns, or not sent as values of a node. */
+		if (strchr(name, '*') || text_eq(name, "groups") || text_starts(name, "node") ||
+			text_eq(name, "collective.preferredmanager"))
+			continue;
+		put(MIRROR_NODES, "n1", entry);
+		load(false);
+		ck_assert_msg(!json_get(json_at(confluent, "nodes/n1"), name) ==
+				      !strstr(known_to_3_9, word),
+			"%s", name);
+		settle();
+		ck_assert_pstr_eq(value("n1", name), "1");
+	}
+}
+END_TEST
+
+START_TEST(no_certificate_is_accepted_while_the_pinned_one_is_held_back)
+{
+	put(MIRROR_NODES, "n1", "{\"pubkeys.tls\":{\"value\":\"sha256$00\"}}");
+	load(false);
+	ck_assert_pstr_eq(value("n1", "pubkeys.addpolicy"), "manual");
+	settle();
+	ck_assert_ptr_null(value("n1", "pubkeys.addpolicy"));
+}
+END_TEST
 
 START_TEST(a_load_serves_nobody_until_calls_allow_it)
 {
@@ -975,6 +1025,8 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(tcase, setup, teardown);
 	tcase_add_test(tcase, a_load_serves_nobody_until_calls_allow_it);
+	tcase_add_test(tcase, a_load_has_what_the_oldest_confluent_knows_and_the_rest_follows);
+	tcase_add_test(tcase, no_certificate_is_accepted_while_the_pinned_one_is_held_back);
 	tcase_add_test(tcase, a_new_listing_sends_only_the_difference);
 	tcase_add_test(tcase, a_revision_is_applied_only_when_its_call_has_taken_effect);
 	tcase_add_loop_test(
