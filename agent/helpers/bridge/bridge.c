@@ -120,9 +120,9 @@ static const char *bridge_trouble(const struct bridge *b)
 	if (!b->refuses)
 		return b->sm.trouble;
 	if (b->failed_loads > FAILED_LOADS_MAX)
-		return "it refuses the database even without nodes; see /var/log/confluent/stderr";
+		return "it refuses the database even without nodes; see /var/log/confluent";
 	return "it has failed to load the database, and gets it again; see "
-	       "/var/log/confluent/stderr";
+	       "/var/log/confluent";
 }
 
 static json *bridge_describe(const struct bridge *b, usec_t now)
@@ -343,7 +343,7 @@ static int bridge_on_message(struct bridge *b, const json *message)
 	if (text_eq(op, "borrow"))
 		bridge_borrow(b, json_get(message, "nodes"), message_number(message, "serial"));
 	if (text_eq(op, "reopen") && name)
-		mirror_reopen(b->mirror, name, message_number(message, "since"), loop_now(b->loop));
+		mirror_reopen(b->mirror, name, message_number(message, "since"));
 	return 0;
 }
 

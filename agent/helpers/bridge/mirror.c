@@ -63,8 +63,10 @@ struct entry {
 	const struct entry *former; /* the member from which it has come; NULL: none */
 	usec_t gained_at;
 	bool reopens; /* its console has to connect again */
-	bool armed;   /* it may register a new key */
-	bool pending; /* it is offered an installer */
+	enum { PACE_NONE, PACE_WAITS, PACE_CLOSED } pace;
+	struct list paced; /* in `pace.waiting` or `pace.round` */
+	bool armed;	   /* it may register a new key */
+	bool pending;	   /* it is offered an installer */
 	bool was_deploying; /* confluent may have it as armed or pending, until the entry leaves its queue */
 	struct mirror_installer installer;
 	char name[];
@@ -76,9 +78,14 @@ struct mirror {
 	struct table tables[MIRROR_AREAS];
 	unsigned listings[MIRROR_AREAS];
 	struct list queues[QUEUES], handovers, consoles;
-	struct entry *deferred; /* the own node whose console reopens last; NULL: none */
-	usec_t deferred_until;
-	bool inherited; /* confluent may have consoles from a former bridge */
+	struct {
+		bool needed;
+		struct list waiting, round;
+		size_t added;	  /* to `waiting`, since both lists were empty */
+		bool begun;	  /* one of these has had its round */
+		bool calling;	  /* confluent has yet to get the last step of the round */
+		usec_t pause, at; /* the next step follows so much later, which is then */
+	} pace;
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles;
@@ -281,7 +288,7 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 	if (e->wanted || e->given || e->referred || e->requested || e->area == MIRROR_MEMBERS)
 		return;
 	m->refused -= e->failures >= FAILURES_MAX;
-	assert(m->deferred != e);
+	assert(!list_linked(&e->paced));
 	list_del(&e->step);
 	table_remove(&m->tables[e->area], &e->link);
 	entry_free(e);
@@ -303,6 +310,147 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 		if (entry_is_deploying(e) && !only_own && m->service == MIRROR_SERVES)
 			mirror_hurry(m, e->name);
 	}
+}
+
+/* ---- the pace of reconnections ---- */
+
+/*
+ * Confluent 4 can't simply be told to connect an IPMI console again. Output that arrives while it closes the former session
+ * raises an exception, which ends that reconnection for good, or fails the login of another console. It can also hang if several
+ * consoles log in while it has no session. So they reconnect in rounds, in which closing and opening are separate calls:
+ *
+ *     first console     close | open ......... |
+ *     second round      (still open)           | close | open |
+ *     third round       (still open)                          | close | open |
+ */
+
+/* So many rounds follow the first console at most. */
+#define PACE_ROUNDS 14
+
+static bool node_has_ipmi_console(const json *node)
+{
+	return text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi");
+}
+
+/* True: its console is open only while somebody uses it. */
+static bool node_opens_on_demand(const json *node)
+{
+	const char *logging = message_text(node, "console.logging/value");
+
+	return text_eq(logging, "none") || text_eq(logging, "interactive");
+}
+
+static bool pace_is_idle(const struct mirror *m)
+{
+	return list_empty(&m->pace.waiting) && list_empty(&m->pace.round);
+}
+
+/* True: so many consoles come from other members that their logins would make the open ones lose lines. */
+static bool pace_is_crowded(const struct mirror *m)
+{
+	const struct entry *e;
+	size_t n = 0;
+
+	list_foreach (e, &m->handovers, step) {
+		if (++n > MIRROR_ROUND)
+			return true;
+	}
+	return !list_empty(&m->pace.waiting);
+}
+
+static void pace_remove(struct entry *e)
+{
+	list_del(&e->paced);
+	e->pace = PACE_NONE;
+}
+
+/* Lets the node's console reconnect in a round. False: it needs none. */
+static bool pace_add(struct mirror *m, struct entry *e)
+{
+	CLEANUP(json_wipep) json *node = entry_parse(m->pace.needed && e->own ? e->wanted : NULL);
+
+	if (!node_has_ipmi_console(node) || node_opens_on_demand(node))
+		return false;
+	if (pace_is_idle(m)) {
+		m->pace.added = 0;
+		m->pace.begun = false;
+	}
+	m->pace.added++;
+	list_del(&e->paced);
+	list_add_tail(&m->pace.waiting, &e->paced);
+	e->pace = PACE_WAITS;
+	return true;
+}
+
+static void pace_close(struct mirror *m)
+{
+	size_t size = m->pace.begun ? MAX(MIRROR_ROUND, m->pace.added / PACE_ROUNDS + 1) : 1;
+	struct entry *e;
+
+	while ((e = list_first(&m->pace.round, struct entry, paced)))
+		pace_remove(e);
+	while (size-- > 0 && (e = list_first(&m->pace.waiting, struct entry, paced))) {
+		list_del(&e->paced);
+		list_add_tail(&m->pace.round, &e->paced);
+		e->pace = PACE_CLOSED;
+		e->reopens = true;
+	}
+	m->pace.pause = MIRROR_HANDOVER;
+}
+
+static void pace_open(struct mirror *m)
+{
+	struct entry *e;
+
+	list_foreach (e, &m->pace.round, paced)
+		e->pace = PACE_NONE;
+	m->pace.pause = m->pace.begun ? MIRROR_HANDOVER : MIRROR_LOGIN;
+	m->pace.begun = true;
+}
+
+/* A pause begins when confluent has got the step before it. */
+static void pace_advance(struct mirror *m, usec_t now)
+{
+	struct entry *e = list_first(&m->pace.round, struct entry, paced);
+
+	if (m->pace.calling) {
+		m->pace.calling = e && list_linked(&e->queued) && e->owed.switches;
+		m->pace.at = now + m->pace.pause;
+	}
+	if (now < m->pace.at)
+		return;
+	if (e && e->pace == PACE_CLOSED)
+		pace_open(m);
+	else
+		pace_close(m);
+	list_foreach (e, &m->pace.round, paced) {
+		mirror_touch_overlay(m, e);
+		mirror_hurry(m, e->name);
+		m->pace.calling = true;
+		m->pace.at = now + m->pace.pause;
+	}
+}
+
+static void view_keep(json *view, const json *given, const char *attribute)
+{
+	json_remove(view, attribute);
+	if (json_get(given, attribute))
+		json_set(view, attribute, json_clone(json_get(given, attribute)));
+}
+
+/* Leaves a console as it is until its round. All else goes on, and so does the closing of consoles. */
+static void pace_limit_view(const struct entry *e, const json *given, json *view)
+{
+	if (!node_has_ipmi_console(view))
+		return;
+	if (e->pace == PACE_CLOSED)
+		json_set_str(view_replace(view, MIRROR_CONSOLE), "value", MIRROR_CLOSED);
+	if (e->pace != PACE_WAITS)
+		return;
+	view_keep(view, given, MIRROR_CONSOLE);
+	/* See view_load_entry(). */
+	if (json_get(given, DB_MANAGER) && !json_at(given, DB_MANAGER "/value"))
+		view_keep(view, given, DB_MANAGER);
 }
 
 /* ---- what the agent says ---- */
@@ -340,8 +488,7 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 	if (own != e->own) {
 		e->former = own && manager ? mirror_find(m, MIRROR_MEMBERS, manager) : NULL;
 		e->gained_at = now;
-		if (m->deferred == e)
-			m->deferred = NULL;
+		pace_remove(e);
 		list_del(&e->step);
 		/* The call that creates the node may be under way, and it may get its console much later. */
 		e->gained = own && (e->given || e->sent);
@@ -472,25 +619,7 @@ void mirror_borrow(struct mirror *m, const json *nodes)
 	}
 }
 
-static void entry_reopen(struct mirror *m, struct entry *e)
-{
-	e->reopens = true;
-	mirror_touch_overlay(m, e);
-}
-
-static bool node_has_ipmi_console(const json *node)
-{
-	return text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi");
-}
-
-static bool entry_has_ipmi_console(const struct entry *e)
-{
-	CLEANUP(json_wipep) json *given = entry_parse(e->given);
-
-	return node_has_ipmi_console(given);
-}
-
-void mirror_reopen(struct mirror *m, const char *former, usec_t since, usec_t now)
+void mirror_reopen(struct mirror *m, const char *former, usec_t since)
 {
 	struct entry *e;
 
@@ -498,11 +627,10 @@ void mirror_reopen(struct mirror *m, const char *former, usec_t since, usec_t no
 		if (!e->former || !text_eq(e->former->name, former) || e->gained_at < since)
 			continue;
 		e->former = NULL;
-		m->deferred_until = now + MIRROR_LOGIN;
-		if (!m->deferred && entry_has_ipmi_console(e))
-			m->deferred = e;
-		else
-			entry_reopen(m, e);
+		if (pace_add(m, e))
+			continue;
+		e->reopens = true;
+		mirror_touch_overlay(m, e);
 	}
 }
 
@@ -510,47 +638,13 @@ void mirror_inherit(struct mirror *m, const char *node)
 {
 	struct entry *e = mirror_entry(m, MIRROR_NODES, node);
 
-	m->inherited = true;
 	if (!e->given)
 		e->given = xstrdup("{}");
 }
 
-/* True: all that the next call would do for this node is to connect its console again, and to let it boot. */
-static bool entry_may_be_deferred(const struct mirror *m, const struct entry *e)
+void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, bool paced)
 {
-	CLEANUP(json_wipep) json *view = NULL;
-
-	if (!e->own || e->armed || !list_linked(&e->queued) || e->owed.queue != QUEUE_OVERLAY ||
-		e->owed.since != INT64_MAX)
-		return false;
-	view = mirror_view(m, e, false);
-	return node_has_ipmi_console(view);
-}
-
-/* Any change queues the deferred node again, so its console closes as early as the others. */
-void mirror_stagger(struct mirror *m, usec_t now)
-{
-	struct entry *e, *first = NULL;
-
-	if (!m->inherited)
-		return;
-	m->inherited = false;
-	mirror_foreach (e, m, MIRROR_NODES) {
-		if (!entry_may_be_deferred(m, e))
-			continue;
-		if (first) {
-			list_del(&first->queued);
-			m->deferred = first;
-			m->deferred_until = now + MIRROR_LOGIN;
-			return;
-		}
-		first = e;
-	}
-}
-
-void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)
-{
-	struct entry *member;
+	struct entry *member, *e;
 
 	json_free(m->attributes);
 	m->attributes = attributes;
@@ -558,6 +652,9 @@ void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes)
 	mirror_foreach (member, m, MIRROR_MEMBERS)
 		mirror_entry(m, MIRROR_NODES, member->name);
 	mirror_touch_nodes(m, false);
+	m->pace.needed = paced;
+	mirror_foreach (e, m, MIRROR_NODES)
+		pace_add(m, e);
 }
 
 /* ---- questions ---- */
@@ -599,8 +696,7 @@ usec_t mirror_wakeup(const struct mirror *m)
 {
 	const struct entry *e = list_first(&m->handovers, struct entry, step);
 
-	return usec_min(
-		e ? e->console_at : USEC_NEVER, m->deferred ? m->deferred_until : USEC_NEVER);
+	return usec_min(e ? e->console_at : USEC_NEVER, pace_is_idle(m) ? USEC_NEVER : m->pace.at);
 }
 
 char *mirror_take_console(struct mirror *m)
@@ -677,6 +773,8 @@ struct mirror *mirror_new(const char *member, const char *fingerprint, const str
 		list_init(&m->queues[q]);
 	list_init(&m->handovers);
 	list_init(&m->consoles);
+	list_init(&m->pace.waiting);
+	list_init(&m->pace.round);
 	return m;
 }
 
@@ -773,8 +871,9 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 		return (struct change){STEP_CREATE, json_clone(set), json_clone(set)};
 	}
 	/* Confluent connects again whenever the method is set, also to the same value. */
-	if (e->reopens && given && mirror_has_console(view))
+	if (e->reopens && e->pace != PACE_WAITS && given && mirror_has_console(view))
 		json_remove(given, MIRROR_CONSOLE);
+	pace_limit_view(e, given, view);
 	json_foreach (at, view) {
 		if (!json_equal(at, json_get(given, json_name(at))))
 			json_set(set, json_name(at), json_clone(at));
@@ -1025,12 +1124,13 @@ json *mirror_next(struct mirror *m, usec_t now)
 	json *call;
 
 	while ((e = list_first(&m->handovers, struct entry, step)) && e->console_at <= now) {
+		if (pace_is_crowded(m))
+			pace_add(m, e);
 		list_del(&e->step);
 		e->console_at = 0;
 		mirror_touch_moved(m, e);
 	}
-	if (m->deferred && m->deferred_until <= now)
-		entry_reopen(m, TAKE(m->deferred));
+	pace_advance(m, now);
 	call = call_before_nodes(m);
 	if (!call && m->passed++ == PASSES_MAX)
 		call = call_in_turn(m);
@@ -1042,7 +1142,6 @@ json *mirror_next(struct mirror *m, usec_t now)
 static void call_applied(struct mirror *m, struct entry *e)
 {
 	CLEANUP(json_wipep) json *node = e->gained && !e->console_at ? entry_parse(e->sent) : NULL;
-	const char *logging = message_text(node, "console.logging/value");
 
 	secret_free(e->given);
 	e->given = TAKE(e->sent);
@@ -1051,9 +1150,7 @@ static void call_applied(struct mirror *m, struct entry *e)
 	/* comparing it once more would double the cost of a failover */
 	if (e->sent_all)
 		mirror_settle(m, e);
-	/* With these two values a console is open only while somebody uses it. */
-	if (!mirror_has_console(node) || text_eq(logging, "none") ||
-		text_eq(logging, "interactive") ||
+	if (!mirror_has_console(node) || node_opens_on_demand(node) ||
 		!text_eq(message_text(node, DB_MANAGER "/value"), m->member))
 		return;
 	e->gained = false;
@@ -1278,6 +1375,7 @@ static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool 
 	secret_free(e->given);
 	e->given = gone ? xstrdup("{}") : entry_print(view);
 	e->failures = 0;
+	pace_remove(e);
 	list_del(&e->queued);
 	mirror_restart(e);
 	(view && e->area == MIRROR_NODES ? mirror_touch_overlay : mirror_touch)(m, e);

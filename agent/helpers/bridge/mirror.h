@@ -27,6 +27,8 @@
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
 /* A console needs less than this to log in to its BMC. */
 #define MIRROR_LOGIN (2 * USEC_PER_SEC)
+/* Consoles that reconnect together, unless there are very many. */
+#define MIRROR_ROUND 8
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
 #define MIRROR_CALL_MAX 128
 
@@ -71,9 +73,8 @@ void mirror_allow(struct mirror *m, bool consoles, enum mirror_service service);
 /* Tells confluent that this member manages these nodes, and that those of other members have no console. The array of names
  * replaces that of the last call; NULL: none. */
 void mirror_borrow(struct mirror *m, const json *nodes);
-/* Makes confluent connect again to the consoles that this member has taken over from another one since that time.
- * One of them follows MIRROR_LOGIN later: confluent 4 can hang if several consoles log in while it has no IPMI session. */
-void mirror_reopen(struct mirror *m, const char *former, usec_t since, usec_t now);
+/* Makes confluent connect again to the consoles that this member has taken over from another one since that time. */
+void mirror_reopen(struct mirror *m, const char *former, usec_t since);
 
 /* ---- a connection of confluent ---- */
 
@@ -85,11 +86,9 @@ void mirror_inherit(struct mirror *m, const char *node);
 /* The list of members that goes with the load. */
 json *mirror_members(const struct mirror *m);
 /* Takes `attributes`, an object with the names that this confluent knows. members_as_nodes: it evaluates candidates only if
- * all of them are nodes. */
-void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes);
-/* Call it after mirror_adapt(). The calls after a load make inherited consoles connect again, so one of several follows later,
- * as in mirror_reopen(). */
-void mirror_stagger(struct mirror *m, usec_t now);
+ * all of them are nodes. paced: its IPMI consoles have to reconnect in rounds: now, after mirror_reopen(), and when
+ * many nodes come from other members. */
+void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, bool paced);
 
 /* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */
 json *mirror_next(struct mirror *m, usec_t now);

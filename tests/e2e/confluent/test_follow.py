@@ -11,7 +11,7 @@ import sys
 import msgpack
 import pytest
 
-from harness.confluent import CONFLUENT, answers_in_upper_case
+from harness.confluent import CONFLUENT, answers_in_upper_case, is_older_than
 from harness.confluents import StandIns
 from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
@@ -391,7 +391,7 @@ def test_a_node_may_change_its_member_at_every_step(following):
             assert node.step(step, servers[(number + index * (1 + number // 3)) % 3]), (node.name, step)
             together(node.check, servers)
         assert [server.value(node.name, "deployment.profile") for server in servers] == ["tiny"] * 3
-        assert following.stored(node.name, "deployment.lock") == "locked"
+        assert is_older_than(3, 14) or following.stored(node.name, "deployment.lock") == "locked"
     together(install, range(6))
     following.run("noderemove d1-d6")
 

@@ -9,10 +9,6 @@ from harness.wait import wait_until
 pytestmark = pytest.mark.confluent
 
 
-def wait_for_status(server, text):
-    wait_until(lambda: text in server.agent.collective("status").out, DEADLINE, f"status to say {text!r}")
-
-
 @pytest.mark.takes(15)
 def test_a_refused_load_is_reported_and_the_nodes_follow_by_calls(new_site, each_etcd):
     site = new_site(etcd=each_etcd).start(1)
@@ -22,7 +18,7 @@ def test_a_refused_load_is_reported_and_the_nodes_follow_by_calls(new_site, each
     server.has("n1", "location.height", "2")
     server.control("forget_attribute", "location.height")
     server.control("disconnect")
-    wait_for_status(server, "it has failed to load the database")
+    server.agent.process.wait_for_line("it has failed to load the database", DEADLINE)
     site.serving()
     assert server.value("n1", "location.room") == "a" and server.value("n1", "location.height") is None
     server.has_consoles("n1")
@@ -35,6 +31,7 @@ def test_a_confluent_that_refuses_every_load_is_out_of_service_until_it_takes_on
     (server,) = site.servers
     server.control("refuse_loads", True)
     server.control("disconnect")
-    wait_for_status(server, "it refuses the database even without nodes")
+    wait_until(lambda: "it refuses the database even without nodes" in server.agent.collective("status").out, DEADLINE,
+               "the finding")
     server.control("refuse_loads", False)
     site.heal()

@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from harness.confluent import is_older_than
 from harness.installer import Installer, arm
 
 # As YAML, and as stored.
@@ -38,5 +39,5 @@ def test_every_report_is_stored(new_site, each_etcd) -> None:
     assert report("state: " + "[" * 40 + "]" * 40) >= 400
     assert report(json.dumps({"status": "staged"})) == 200
     assert site.stored("n7", "deployment.stagedprofile") == "tiny"
-    assert site.stored("n7", "deployment.client_ip") == ""
+    assert is_older_than(3, 14) or site.stored("n7", "deployment.client_ip") == ""
     assert server.state()["loads"] == loads

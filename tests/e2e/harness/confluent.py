@@ -101,6 +101,11 @@ def version():
     return re.search(r"__version__ = ['\"](.*)['\"]", text)[1]
 
 
+def is_older_than(*numbers):
+    """False for the stand-in."""
+    return bool(CONFLUENT) and tuple(map(int, re.findall(r"\d+", version()))) < numbers
+
+
 def answers_in_upper_case(session):
     """Types into a console that has started, and waits for the answer of its node."""
     # 4.0 ends a session in which something is typed before the node's manager has answered.

@@ -395,11 +395,10 @@ START_TEST(only_consoles_from_a_member_that_dropped_out_are_opened_again)
 	put(MIRROR_NODES, "new", "{" OWN "," IPMI "}");
 	now += MIRROR_HANDOVER;
 	settle();
-	mirror_reopen(m, "mgt3", 0, now);
+	mirror_reopen(m, "mgt3", 0);
 	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
 	ck_assert(!step());
-	mirror_reopen(m, "mgt2", now - MIRROR_HANDOVER, now);
-	now += MIRROR_LOGIN;
+	mirror_reopen(m, "mgt2", now - MIRROR_HANDOVER);
 	call = mirror_next(m, now);
 	nodes = json_next(json_first(json_get(call, "args")));
 	ck_assert_uint_eq(json_count(nodes), 1);
@@ -409,14 +408,25 @@ START_TEST(only_consoles_from_a_member_that_dropped_out_are_opened_again)
 }
 END_TEST
 
-static void take_over_and_reopen(int nodes)
+static void take_over(int nodes, bool paced)
 {
+	mirror_adapt(m, NULL, false, paced);
 	put_nodes(nodes, "{" OTHER "," IPMI "}");
 	settle();
 	put_nodes(nodes, "{" OWN "," IPMI "}");
+	settle();
 	now += MIRROR_HANDOVER;
 	settle();
-	mirror_reopen(m, "mgt2", 0, now);
+}
+
+static void take_over_and_reopen(int nodes)
+{
+	take_over(nodes, true);
+	while (mirror_wakeup(m) != USEC_NEVER) {
+		now = mirror_wakeup(m);
+		settle();
+	}
+	mirror_reopen(m, "mgt2", 0);
 }
 
 static size_t nodes_in_next_call(void)
@@ -428,24 +438,12 @@ static size_t nodes_in_next_call(void)
 	return json_count(json_next(json_first(json_get(call, "args"))));
 }
 
-START_TEST(one_console_keeps_its_session_while_the_others_reopen)
-{
-	take_over_and_reopen(3);
-	ck_assert_uint_eq(nodes_in_next_call(), 2);
-	ck_assert(!step());
-	ck_assert_int_eq(mirror_wakeup(m), now + MIRROR_LOGIN);
-	now += MIRROR_LOGIN;
-	ck_assert_uint_eq(nodes_in_next_call(), 1);
-	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
-}
-END_TEST
-
 static void inherit_consoles(int nodes)
 {
 	put_nodes(nodes, "{" OWN "," IPMI "}");
 	mirror_inherit(m, "n1");
 	load(false);
-	mirror_stagger(m, now);
+	mirror_adapt(m, NULL, false, true);
 	settle();
 }
 
@@ -459,16 +457,74 @@ static size_t open_consoles(void)
 	return n;
 }
 
-START_TEST(one_of_several_inherited_consoles_keeps_its_session_after_a_load)
+/* Returns how many consoles have their method after the next step. */
+static size_t after_pause(usec_t pause)
 {
-	const int nodes = _i;
-
-	inherit_consoles(nodes);
-	ck_assert_uint_eq(open_consoles(), nodes > 1 ? nodes - 1 : 1);
-	ck_assert_int_eq(mirror_wakeup(m), nodes > 1 ? now + MIRROR_LOGIN : USEC_NEVER);
-	now += MIRROR_LOGIN;
+	ck_assert_int_eq(mirror_wakeup(m), now + pause);
+	now += pause;
 	settle();
-	ck_assert_uint_eq(open_consoles(), nodes);
+	return open_consoles();
+}
+
+START_TEST(consoles_close_and_open_in_rounds_of_which_the_first_has_one)
+{
+	const int all = MIRROR_ROUND + 3;
+
+	take_over_and_reopen(all);
+	settle();
+	ck_assert_uint_eq(open_consoles(), all - 1);
+	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGIN), all - MIRROR_ROUND);
+	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all - 2);
+	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
+}
+END_TEST
+
+START_TEST(only_a_large_takeover_by_a_paced_confluent_waits_for_rounds)
+{
+	static const struct {
+		int nodes;
+		bool paced;
+		size_t open;
+	} cases[] = {
+		{MIRROR_ROUND, true, MIRROR_ROUND}, {MIRROR_ROUND + 1, true, 0}, {100, false, 100}};
+
+	take_over(cases[_i].nodes, cases[_i].paced);
+	ck_assert_uint_eq(open_consoles(), cases[_i].open);
+}
+END_TEST
+
+START_TEST(a_node_is_served_while_its_console_waits_untouched)
+{
+	CLEANUP(json_freep) json *call = NULL;
+	const json *node;
+
+	put_nodes(2, "{" OWN "," IPMI ",\"crypted.selfapikey\":{\"hashvalue\":\"x\"}}");
+	load(false);
+	mirror_adapt(m, NULL, false, true);
+	/* These two calls are for the node of the first round. */
+	ck_assert(step());
+	ck_assert(step());
+	call = mirror_next(m, now);
+	node = json_first(json_next(json_first(json_get(call, "args"))));
+	ck_assert_pstr_eq(message_text(node, "crypted.selfapikey/hashvalue"), "x");
+	ck_assert_ptr_null(json_get(node, "console.method"));
+	ck_assert_ptr_null(json_get(node, "collective.manager"));
+}
+END_TEST
+
+START_TEST(any_number_of_consoles_is_back_within_20_s_of_a_load)
+{
+	static const int nodes[] = {1, 2, 500};
+	const usec_t end = now + 20 * USEC_PER_SEC;
+
+	inherit_consoles(nodes[_i]);
+	while (mirror_wakeup(m) < end)
+		after_pause(mirror_wakeup(m) - now);
+	ck_assert_uint_eq(open_consoles(), nodes[_i]);
 }
 END_TEST
 
@@ -476,7 +532,8 @@ START_TEST(a_deferred_console_closes_with_the_others)
 {
 	inherit_consoles(3);
 	mirror_allow(m, false, MIRROR_SERVES);
-	ck_assert_uint_eq(nodes_in_next_call(), 3);
+	/* That of the first round is closed already. */
+	ck_assert_uint_eq(nodes_in_next_call(), 2);
 }
 END_TEST
 
@@ -548,7 +605,7 @@ START_TEST(the_view_fits_the_version)
 	put(MIRROR_NODES, "n1",
 		"{\"net.a.mtu\":{\"value\":\"9000\"},\"info.note\":{\"value\":\"x\"},\"custom.a\":{"
 		"\"value\":\"y\"}}");
-	mirror_adapt(m, parse("{\"net.mtu\":null}"), true);
+	mirror_adapt(m, parse("{\"net.mtu\":null}"), true, false);
 	settle();
 	ck_assert_str_eq(value("n1", "net.a.mtu"), "9000");
 	ck_assert_str_eq(value("n1", "custom.a"), "y");
@@ -1036,9 +1093,11 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_node_that_moves_here_while_it_is_created_gets_its_console);
 	tcase_add_loop_test(tcase, a_gained_node_gets_a_console_that_is_set_up_later, 0, 2);
 	tcase_add_test(tcase, only_consoles_from_a_member_that_dropped_out_are_opened_again);
-	tcase_add_test(tcase, one_console_keeps_its_session_while_the_others_reopen);
+	tcase_add_test(tcase, consoles_close_and_open_in_rounds_of_which_the_first_has_one);
+	tcase_add_loop_test(tcase, any_number_of_consoles_is_back_within_20_s_of_a_load, 0, 3);
+	tcase_add_test(tcase, a_node_is_served_while_its_console_waits_untouched);
 	tcase_add_loop_test(
-		tcase, one_of_several_inherited_consoles_keeps_its_session_after_a_load, 1, 4);
+		tcase, only_a_large_takeover_by_a_paced_confluent_waits_for_rounds, 0, 3);
 	tcase_add_test(tcase, a_deferred_console_closes_with_the_others);
 	tcase_add_test(tcase, a_deferred_console_that_was_closed_stays_closed);
 	tcase_add_loop_test(tcase, a_node_that_has_moved_on_or_was_deleted_is_not_reopened, 0, 2);

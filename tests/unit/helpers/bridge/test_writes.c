@@ -89,7 +89,7 @@ static void set_up(void)
 	fake_start(&client);
 	mirror = mirror_new("mgt1", "", &(struct hash_key){1, 2});
 	json_set_null(known, "future.level");
-	mirror_adapt(mirror, known, false);
+	mirror_adapt(mirror, known, false, false);
 }
 
 static void tear_down(void)
