@@ -325,7 +325,7 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
  */
 
 /* So many rounds follow the first console at most. */
-#define PACE_ROUNDS 14
+#define PACE_ROUNDS 10
 
 static bool node_has_ipmi_console(const json *node)
 {
@@ -389,13 +389,16 @@ static void pace_close(struct mirror *m)
 
 	while ((e = list_first(&m->pace.round, struct entry, paced)))
 		pace_remove(e);
+	m->pace.pause = MIRROR_HANDOVER;
 	while (size-- > 0 && (e = list_first(&m->pace.waiting, struct entry, paced))) {
 		list_del(&e->paced);
 		list_add_tail(&m->pace.round, &e->paced);
 		e->pace = PACE_CLOSED;
 		e->reopens = true;
+		/* One that has just come from another member has no session to close. */
+		if (!e->gained)
+			m->pace.pause = MIRROR_LOGOUT;
 	}
-	m->pace.pause = MIRROR_HANDOVER;
 }
 
 static void pace_open(struct mirror *m)

@@ -27,6 +27,8 @@
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
 /* A console needs less than this to log in to its BMC. */
 #define MIRROR_LOGIN (2 * USEC_PER_SEC)
+/* A busy confluent needs this long to close a console. A change that interrupts it blocks the session for 20 s or more. */
+#define MIRROR_LOGOUT USEC_PER_SEC
 /* Consoles that reconnect together, unless there are very many. */
 #define MIRROR_ROUND 8
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */

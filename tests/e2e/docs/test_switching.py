@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from harness.confluent import BMC_PASSWORD, BMC_USER, answers_in_upper_case
+from harness.confluent import BMC_PASSWORD, BMC_USER, answers_in_upper_case, is_older_than
 from harness.confluent_machine import Room
 from harness.installer import together
 from harness.paths import TOP
@@ -46,7 +46,7 @@ DATABASE = [
     ("update", "/nodes/n6/attributes/current", {
         "secret.snmpcommunity": "private", "deployment.pendingprofile": "alma9", "deployment.apiarmed": "once"}),
     ("update", "/nodes/n4/attributes/current", {"deployment.profile": "alma9"}),
-    ("update", "/nodes/n4/deployment/lock", {"lock": "locked"}),
+    *([] if is_older_than(3, 14) else [("update", "/nodes/n4/deployment/lock", {"lock": "locked"})]),
     *[("create", "/users/", {"name": name, "role": role, "password": PASSWORDS[name]})
       for name, role in (("alice", "Administrator"), ("bob", "Operator"), ("carol", "Power"))],
     ("create", "/usergroups/", {"name": "watchers", "role": "Monitor"}),
@@ -91,6 +91,8 @@ def wait_active(server, count, deadline=DEADLINE):
 def facts(server):
     """Lines that say what the site has."""
     lines = server.type("nodeattrib everything --blame").splitlines()
+    if is_older_than(3, 15):
+        lines = [line for line in lines if " id.index:" not in line]
     for kind in ("users", "usergroups"):
         for name in sorted(frame["item"]["href"] for frame in server.request("retrieve", f"/{kind}/")):
             found = dict(item for frame in server.request("retrieve", f"/{kind}/{name}") for item in frame.items())

@@ -473,11 +473,11 @@ START_TEST(consoles_close_and_open_in_rounds_of_which_the_first_has_one)
 	take_over_and_reopen(all);
 	settle();
 	ck_assert_uint_eq(open_consoles(), all - 1);
-	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
 	ck_assert_uint_eq(after_pause(MIRROR_LOGIN), all - MIRROR_ROUND);
-	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
 	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all - 2);
-	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
 	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
 	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
 }
