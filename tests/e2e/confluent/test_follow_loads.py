@@ -18,7 +18,7 @@ def test_a_refused_load_is_reported_and_the_nodes_follow_by_calls(new_site, each
     server.has("n1", "location.height", "2")
     server.control("forget_attribute", "location.height")
     server.control("disconnect")
-    server.agent.process.wait_for_line("it has failed to load the database", DEADLINE)
+    server.process("bridge").wait_for_line("confluent has failed to load the database", DEADLINE)
     site.serving()
     assert server.value("n1", "location.room") == "a" and server.value("n1", "location.height") is None
     server.has_consoles("n1")
