@@ -997,7 +997,7 @@ static void call_for_object(struct mirror *m, struct entry *e, struct change *c,
 		call_add_more(m, c, subjects);
 	/* leave to create nodes makes confluent parse each name, which takes longer than all the rest */
 	for (size_t i = 0; i < m->n_batch; i++)
-		create |= !m->batch[i]->given;
+		create |= !m->batch[i]->given || text_eq(m->batch[i]->given, "{}");
 	if (c->step != STEP_DELETE)
 		json_add(args, c->step == STEP_SET ? json_new_bool(create) : TAKE(c->what));
 }
