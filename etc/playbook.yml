@@ -1,25 +1,65 @@
-# An example for Ansible: makes a collective of the servers in the inventory's group `collective`. Confluent must be
-# installed on them, and ports 13001 to 13003 open. Their names in the inventory become the names of the members.
+# An example for Ansible: makes a collective of the head nodes in the inventory's group `collective`, and the servers in
+# `service_nodes`, which never lead and may be diskless. Their names in the inventory become the names of the members.
 #
-#     ansible-playbook -i INVENTORY playbook.yml -e package=PATH_OF_THE_DEB_OR_RPM [-e rpm_key=PATH_OF_THE_PUBLIC_KEY]
+#     ansible-playbook -i INVENTORY playbook.yml [-e package=PATH_OF_THE_DEB_OR_RPM] [-e rpm_key=PATH_OF_THE_PUBLIC_KEY]
 #
-# A second run changes nothing. docs/automation.md says more.
+# A second run changes nothing. docs/automation.md and docs/reference/playbook.md say more.
 ---
-- name: Install, enable and join
-  hosts: collective
+# In a play of its own, a server that is switched off does not end the run for the others.
+- name: Find the servers that are up
+  hosts: collective:service_nodes
   become: true
+  tasks:
+    - name: Group them
+      ansible.builtin.group_by:
+        key: collective_up
+      changed_when: false
+      tags: always
+
+- name: Install, enable and join
+  hosts: collective:service_nodes:&collective_up
+  become: true
+  gather_facts: false
   any_errors_fatal: true
-  vars:
+  vars: &vars
+    time_limit: 10m
+    # How often a task may try within that time, if it waits 5 s in between.
+    tries: >-
+      {{ time_limit | regex_replace('[a-z]$', '') | int
+         * {'m': 60, 'h': 3600, 'd': 86400}.get(time_limit | string | last, 1) // 5 + 1 }}
     copied: /root/{{ package | basename }}
     manager: "{{ ansible_facts.pkg_mgr | replace('dnf5', 'dnf') }}"
     installers:
       dnf: dnf --assumeyes install {{ '--setopt=localpkg_gpgcheck=1' if rpm_key is defined else '' }}
       zypper: zypper --non-interactive install {{ '' if rpm_key is defined else '--allow-unsigned-rpm' }}
-    # A reinstalled first server must join the others, not invite them.
-    inviter: "{{ groups.collective_members | default(groups.collective) | first }}"
+    is_service_node: "{{ 'service_nodes' in group_names }}"
+    heads: "{{ groups.collective | reject('in', groups.service_nodes | default([])) | list }}"
+    saved_keys: /root/{{ inventory_hostname }}-keys.tar.gz
+    # Files that begin like this name the steps that a new member still needs, so that a later run can finish them.
+    pending: /run/collective-playbook
+    # What this server has said before the join. One with a database of its own is the only member that it knows.
+    own: "{{ shown.stdout | default('{}', true) | from_json }}"
+    was_member: "{{ 'error' not in own and (own.active | default([]) + own.offline | default([])) | length > 0 }}"
+    # What the head nodes have said. A reinstalled first one must join the others, not invite them.
+    answers: "{{ asked.results | selectattr('stdout', 'defined') | selectattr('stdout', 'match', '{') | list }}"
+    views: "{{ answers | map(attribute='stdout') | map('from_json') | list }}"
+    member_views: "{{ views | selectattr('members.1', 'defined') | list }}"
+    site: "{{ (member_views | selectattr('quorum') | list + views) | first }}"
+    record: "{{ site.members | default([]) | selectattr('name', '==', inventory_hostname) | first | default({}) }}"
+    paused: "{{ 'paused' in site.findings | map(attribute='id') }}"
+    # What this server says while a task waits for it.
+    latest: "{{ polled.stdout | default('{}', true) | from_json }}"
+    warnings: "{{ latest.findings | rejectattr('silenced') | rejectattr('level', '==', 'notice') | list }}"
+    ready: >-
+      {{ latest.quorum | default(false)
+         and not latest.findings | selectattr('member', '==', inventory_hostname)
+             | selectattr('id', 'in', ['offline', 'outage', 'confluent_starting']) | list }}
   tasks:
-    - name: Install the package
+    # The blocks with an anchor (&) run again after the reboot of a service node.
+    - &install
+      name: Install the package
       tags: package
+      when: package is defined
       block:
         - name: Check that the package fits the platform
           ansible.builtin.assert:
@@ -62,77 +102,133 @@
           register: rpm
           changed_when: "'Nothing to do' not in rpm.stdout"
 
-    # The package needs no reboot: it stands for your updates of the system. A reboot removes the file.
+    # The package needs no reboot: it stands for your updates of the system. A reboot removes the file. A diskless
+    # service node would lose the package, too.
     - name: Ask for a reboot
       ansible.builtin.file:
         path: /run/reboot-required
         state: touch
         mode: "0644"
-      when: deb is changed or rpm is changed
+      when: (deb is changed or rpm is changed) and not is_service_node
 
-    - name: Start the agent
-      ansible.builtin.systemd:
-        name: collectived
-        enabled: true
-        state: started
-
-    # This comes before the join, because the agent waits while confluent runs on its own.
-    - name: Let confluent follow the agent
-      ansible.builtin.command: /usr/bin/collective hardware enable --yes --if-needed --json
-      register: enabled
-      changed_when: enabled.rc == 0 and (enabled.stdout | from_json).changed
-      throttle: 1
-
-    - name: Ask whether the server is a member
-      ansible.builtin.command: /usr/bin/collective show --json
-      register: shown
-      check_mode: false
-      changed_when: false
-      failed_when: false
-
-    - name: Group the members
-      ansible.builtin.group_by:
-        key: collective_members
-      when: shown.rc == 0 and 'leader' in shown.stdout | from_json
-      changed_when: false
-
-    - name: Ask for the name of the inviting server
-      ansible.builtin.command: /usr/bin/collective status --json
-      when: inventory_hostname == inviter
-      register: own
-      check_mode: false
-      changed_when: false
-      failed_when: false
-
-    # The others get their names with the invitation.
-    - name: Compare it with the inventory
-      ansible.builtin.assert:
-        that: (own.stdout | from_json).name == inventory_hostname
-        fail_msg: Set member.name to "{{ inventory_hostname }}" in /etc/confluent/collective.conf
-      when: inventory_hostname == inviter and '"name"' in own.stdout
-
-    # The token is a secret. no_log also hides errors, so the rescue prints them.
-    - name: Add the other servers
-      when: inventory_hostname != inviter
+    - &enable
+      name: Enable
       block:
-        # A reinstalled server needs a token although the others still know its name.
+        - name: Start the agent
+          ansible.builtin.systemd:
+            name: collectived
+            enabled: true
+            state: started
+
+        - name: Ask about confluent
+          ansible.builtin.command: /usr/bin/collective hardware show
+          register: hardware
+          check_mode: false
+          changed_when: false
+
+        # This comes before the join, because the agent waits while confluent runs on its own. A server without
+        # confluent stays as it is, and so does one that an administrator has enabled with --feed.
+        - name: Let confluent follow the agent
+          ansible.builtin.command: /usr/bin/collective hardware enable --yes --if-needed --json
+          when: "hardware.stdout is not search('^(Confluent: +not installed|Mode: +fed)$', multiline=true)"
+          register: enabled
+          changed_when: enabled.rc == 0 and (enabled.stdout | from_json).changed
+          throttle: 1
+
+    - &survey
+      name: Find the collective
+      block:
+        # An agent that has just started has no quorum yet.
+        - name: Ask whether the server is a member
+          ansible.builtin.shell: |
+            for try in $(seq 30); do
+                /usr/bin/collective show | grep -qx 'Quorum: False' || break
+                sleep 1
+            done
+            /usr/bin/collective show --json
+          register: shown
+          check_mode: false
+          changed_when: false
+          failed_when: false
+
+        # This includes those that --limit leaves out.
+        - name: Ask the head nodes
+          ansible.builtin.command: /usr/bin/collective status --json
+          delegate_to: "{{ item }}"
+          loop: "{{ heads }}"
+          run_once: true
+          ignore_unreachable: true
+          register: asked
+          check_mode: false
+          changed_when: false
+          failed_when: false
+
+        # A head node that does not answer may have a collective already.
+        - name: Check that a head node can invite
+          ansible.builtin.assert:
+            that: member_views | selectattr('quorum') | list or (not member_views and views | length == heads | length)
+            fail_msg: No head node with quorum answers. Start {{ heads | join(', ') }}, and see collective status there
+          run_once: true
+
+        # The others get their names with the invitation.
+        - name: Compare the name of the inviting server with the inventory
+          ansible.builtin.assert:
+            that: site.name == inviter
+            fail_msg: On {{ inviter }}, set member.name to "{{ inviter }}" in /etc/confluent/collective.conf
+          vars:
+            inviter: "{{ answers[views.index(site)].item }}"
+          run_once: true
+
+    # Tokens and keys are secrets. no_log also hides errors, so the rescue prints them.
+    - &join
+      name: Add the other servers
+      when: inventory_hostname != site.name and not (was_member and record)
+      block:
+        # The keys of a deleted member may be stolen.
+        - name: Read the saved keys
+          ansible.builtin.slurp:
+            src: "{{ saved_keys }}"
+          delegate_to: "{{ item }}"
+          loop: "{{ answers | map(attribute='item') | list if is_service_node and record else [] }}"
+          register: saved
+          failed_when: false
+          no_log: true
+
+        - name: Restore the keys
+          ansible.builtin.shell:
+            cmd: base64 -d | tar -xpz -C /etc/confluent
+            stdin: "{{ copies[0].content }}"
+            creates: /etc/confluent/ssh/ca
+          vars:
+            copies: "{{ saved.results | default([]) | selectattr('content', 'defined') | list }}"
+          when: copies | length > 0
+          no_log: true
+
+        - name: Note the steps after the join
+          ansible.builtin.command: touch {{ pending }}.rebalance {{ pending + '.initialize' if is_service_node else '' }}
+          changed_when: true
+
         - name: Invite
           ansible.builtin.command: >-
             /usr/bin/collective invite {{ inventory_hostname }} --json
-            {{ '--if-needed' if 'collective_members' in group_names else '' }}
-          delegate_to: "{{ inviter }}"
+            {{ '-n' if is_service_node or not record.eligible | default(true) else '' }}
+          delegate_to: "{{ site.name }}"
           register: invited
-          changed_when: invited.rc == 0 and (invited.stdout | from_json).changed
+          changed_when: true
           throttle: 1
           no_log: true
 
         - name: Join
           ansible.builtin.command:
-            cmd: /usr/bin/collective join {{ inviter }} -i - --if-needed --json
-            stdin: "{{ (invited.stdout | from_json).token | default('\n', true) }}"
+            cmd: /usr/bin/collective join {{ site.name }} -i -
+            stdin: "{{ (invited.stdout | from_json).token }}"
           when: invited is not skipped
           register: joined
-          changed_when: joined.rc == 0 and (joined.stdout | from_json).changed
+          changed_when: true
+          # After a fast boot, the server's former lease has not expired yet.
+          until: "'is still active' not in joined.stderr"
+          retries: "{{ tries }}"
+          delay: 5
           throttle: 1
           no_log: true
       rescue:
@@ -143,72 +239,209 @@
     # It would keep the other servers from their turns. Drains of administrators stay.
     - name: End the stop of an interrupted run
       ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop
-      when:
-        - "'collective_members' in group_names"
-        - (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
-          | map(attribute='reason', default='') | list == ['playbook']
+      when: "record.stop_by | default('') is search(': playbook$')"
+      register: resumed
       changed_when: true
 
+- name: Prepare the service nodes for deployment
+  hosts: service_nodes:&collective_up
+  become: true
+  gather_facts: false
+  vars: *vars
+  tasks:
+    - name: Ask whether the site deploys
+      ansible.builtin.stat:
+        path: /var/lib/confluent/public/site/confluent_uuid
+      register: deploys
+
+    - &initialize
+      name: Initialize
+      when: deploys.stat.exists and enabled is not skipped
+      block:
+        - name: Ask whether that is due
+          ansible.builtin.command: test -e {{ pending }}.initialize -o ! -e /etc/confluent/ssh/ca
+          register: blank
+          changed_when: false
+          failed_when: false
+
+        # New SSH keys are encrypted with the master key that confluent gets after the join.
+        - name: Wait until confluent has the collective's database
+          ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
+          when: blank.rc == 0
+          register: polled
+          changed_when: false
+          failed_when: false
+          until: ready
+          retries: "{{ tries }}"
+          delay: 5
+
+        # Each server packs the site's archive anew, so they take turns. Boot images have a copy of it.
+        - name: Run osdeploy initialize, and restart the web server
+          ansible.builtin.shell: |
+            set -e
+            cd /var/lib/confluent/public
+            [ -e /etc/confluent/ssh/ca ] || touch {{ pending }}.initialize {{ pending }}.new-keys
+            root_key=
+            if [ -e {{ pending }}.new-keys ] && ls /root/.ssh/*.pub; then
+                root_key=-u
+            fi
+            /opt/confluent/bin/osdeploy initialize $root_key -s -a -t -p
+            for unit in httpd apache2 nginx; do
+                if systemctl -q is-enabled $unit || systemctl -q is-active $unit; then
+                    systemctl restart $unit
+                fi
+            done
+            for profile in os/*; do
+                if [ -e {{ pending }}.new-keys ] && [ -e "$profile/boot.img" ]; then
+                    /opt/confluent/bin/osdeploy updateboot "${profile#os/}"
+                fi
+            done
+            rm -f {{ pending }}.initialize {{ pending }}.new-keys
+          when: blank.rc == 0
+          changed_when: true
+          throttle: 1
+
+        - name: Pack the keys
+          ansible.builtin.shell:
+            cmd: set -o pipefail; tar -cz --sort=name --mtime=@1 -C /etc/confluent ssh tls | base64 -w 0
+            executable: /bin/bash
+          register: packed
+          changed_when: false
+          no_log: true
+
+        - name: Save them on the head nodes
+          ansible.builtin.shell:
+            cmd: |
+              set -e
+              umask 077
+              base64 -d >{{ saved_keys }}.new
+              cmp -s {{ saved_keys }}.new {{ saved_keys }} || echo changed
+              mv {{ saved_keys }}.new {{ saved_keys }}
+            stdin: "{{ packed.stdout }}"
+          delegate_to: "{{ item }}"
+          loop: "{{ answers | map(attribute='item') | list }}"
+          register: stored
+          changed_when: stored.stdout == 'changed'
+          no_log: true
+
 - name: Reboot in turn
-  hosts: collective
+  hosts: collective:service_nodes:&collective_up
   become: true
   gather_facts: false
   serial: 1
-  vars:
-    time_limit: 10m
+  vars: *vars
   tasks:
-    # Somebody may be working on it.
-    - name: Leave out a server that an administrator has drained
-      ansible.builtin.meta: end_host
-      when:
-        - "'collective_members' in group_names"
-        - (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
-          | map(attribute='reason', default='') | reject('==', 'playbook') | list
-          or (shown.stdout | from_json).drains | default([]) | selectattr('member', '==', inventory_hostname)
-          | selectattr('drained', 'defined') | list
-
     - name: Check whether a reboot is due
       ansible.builtin.stat:
         path: /run/reboot-required
       register: due
 
+    - name: Leave out a server that needs none
+      ansible.builtin.meta: end_host
+      when: not due.stat.exists or ansible_check_mode
+
+    - name: Note the state before the reboot
+      ansible.builtin.command: /usr/bin/collective status --json
+      register: before
+      changed_when: false
+
+    # Somebody may be working on a drained server. Waiting is of no use if only an administrator can remove the obstacle.
     - name: Wait until the collective can spare the server and its jobs have ended, and move its nodes
-      ansible.builtin.command: >-
-        /usr/bin/collective drain {{ inventory_hostname }} --stop --timeout {{ time_limit }} --reason playbook
-      when: due.stat.exists
-      changed_when: true
+      ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --reason playbook --json
+      vars:
+        members: "{{ (before.stdout | from_json).members }}"
+        working: "{{ members | selectattr('eligible') | rejectattr('stop') | rejectattr('state', '==', 'offline') | list }}"
+        lasting: "{{ ['paused', 'drained', 'orphaned', 'no_candidates'] + (['quorum'] if working | length < 3 else []) }}"
+        reasons: "{{ (turn.stdout | default('{}', true) | from_json).reasons | default([]) | map(attribute='id') | list }}"
+      when: inventory_hostname not in members | selectattr('draining') | map(attribute='name')
+      register: turn
+      changed_when: turn.rc == 0
+      failed_when: turn.rc != 0 and not reasons | intersect(lasting)
+      until: turn is not failed
+      retries: "{{ tries }}"
+      delay: 5
+
+    - name: Say why the server is not rebooted
+      ansible.builtin.debug:
+        msg: "{{ inventory_hostname }} is NOT REBOOTED: {{ turn.stderr | default('an administrator has drained it') }}"
+      when: turn is not changed
+
+    - name: Leave it to a later run
+      ansible.builtin.meta: end_host
+      when: turn is not changed
 
     - name: Reboot
       ansible.builtin.reboot:
         reboot_timeout: 1800
-      when: due.stat.exists
+
+    - name: Bring a diskless service node back
+      when: is_service_node
+      block: [*install, *enable, *survey, *join, *initialize]
 
     - name: Let the server take nodes again
       ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop --if-needed --json
-      when: due.stat.exists
       register: undrained
       changed_when: undrained.rc == 0 and (undrained.stdout | from_json).changed
       until: undrained.rc == 0
       retries: 150
       delay: 2
 
-    - name: Wait until all is well
-      ansible.builtin.command: /usr/bin/collective status --wait --timeout {{ time_limit }}
-      when: due.stat.exists
+    # A reboot does not end the warnings that the site had before.
+    - name: Wait until the server works, and there is no new warning
+      ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
+      vars:
+        known: "{{ (before.stdout | from_json).findings | map(attribute='id') | list }}"
+      register: polled
       changed_when: false
+      failed_when: false
+      until: ready and not warnings | rejectattr('id', 'in', known) | list
+      retries: "{{ tries }}"
+      delay: 5
 
-- name: Spread the nodes
-  hosts: collective
+- name: Return the nodes
+  hosts: collective:service_nodes:&collective_up
   become: true
   gather_facts: false
+  vars: *vars
   tasks:
+    - name: Ask whether the server has joined
+      ansible.builtin.stat:
+        path: "{{ pending }}.rebalance"
+      register: returned
+
+    - name: Give a new member the nodes that prefer it
+      when: returned.stat.exists and not paused and not record.drained_by | default('') and not ansible_check_mode
+      block:
+        - name: Wait until the server can take nodes
+          ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
+          register: polled
+          changed_when: false
+          failed_when: false
+          until: ready
+          retries: "{{ tries }}"
+          delay: 5
+
+        # A rebalance is refused while a job such as a firmware update runs.
+        - name: Move them
+          ansible.builtin.shell: >-
+            /usr/bin/collective rebalance collective.preferredmanager={{ inventory_hostname }} && rm {{ pending }}.rebalance
+          register: moved
+          changed_when: true
+          until: moved.rc == 0
+          retries: "{{ tries }}"
+          delay: 5
+          throttle: 1
+
     - name: Rebalance after reboots
       ansible.builtin.command: /usr/bin/collective rebalance --json
       run_once: true
-      when: ansible_play_hosts | map('extract', hostvars, 'undrained') | select('defined') | select('changed') | list
+      vars:
+        stops: >-
+          {{ ansible_play_hosts | map('extract', hostvars, 'undrained') | select('defined') | list
+             + ansible_play_hosts | map('extract', hostvars, 'resumed') | list }}
+      when: stops | select('changed') | list and not paused
       register: rebalanced
       changed_when: rebalanced.rc == 0 and (rebalanced.stdout | from_json).changed
-      # It is refused while a job such as a firmware update runs.
       until: rebalanced.rc == 0
-      retries: 60
-      delay: 10
+      retries: "{{ tries }}"
+      delay: 5

@@ -42,6 +42,7 @@ class Controller:
         if not shutil.which("ansible-playbook"):
             missing("ansible-core is not installed")
         self.servers, self.folder = servers, servers.folder
+        self.output, self.drained = "", []
         self.host = servers.wire.host("admin")
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{self.folder}/key"], check=True)
         hosts = "".join(f"{name} ansible_host={servers.hosts[name].ip}\n" for name in NAMES)
@@ -73,9 +74,9 @@ class Controller:
         """A container ends where a server would boot again."""
         machines = self.servers.machines
         for name in [name for name, machine in machines.items() if not machine.process.running]:
-            for other in set(NAMES) - {name}:
+            for other in set(machines) - {name}:
                 shown = json.loads(machines[other].run("collective", "show", "--json"))
-                assert shown["draining"] == [name] and set(shown["offline"]) <= {name}, shown
+                assert set(shown["offline"]) <= set(shown["draining"]) == {name, *self.drained}, shown
             machines[name].kill()
             machines[name] = Server(name, machines[name].host, machines[name].disk)
             machines[name].wait()
@@ -97,9 +98,9 @@ class Controller:
             print(ansible.text)
         return ansible.text
 
-    def play(self):
+    def play(self, *arguments, status=0):
         """Returns the number of changes of each server, and the servers that have rebooted, in their order."""
-        ansible = self.start("-e", f"package={package('deb')} time_limit=90s")
+        ansible = self.start("-e", f"package={package('deb')} time_limit=90s", *arguments)
         rebooted = []
         try:
             while ansible.running:
@@ -109,7 +110,8 @@ class Controller:
         finally:
             ansible.kill()
             print("\n".join(line[:600] for line in ansible.text.splitlines()))
-        assert ansible.popen.returncode == 0 and '\\"token\\"' not in ansible.text
+        assert ansible.popen.returncode == status and '\\"token\\"' not in ansible.text
+        self.output = ansible.text
         changes = re.findall(r"^(mgt\d) +: ok=\d+ +changed=(\d+)", ansible.text, re.MULTILINE)
         return {name: int(count) for name, count in changes}, rebooted
 
@@ -151,6 +153,47 @@ def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers):
     controller.prepare("mgt1")
     assert controller.play()[1] == ["mgt1"]
     expect_collective(machines)
+
+
+@pytest.mark.takes(200)
+def test_the_playbook_takes_a_site_as_its_administrator_has_left_it(servers):
+    """mgt2 is fed. mgt3 has no confluent, and was invited with -n."""
+    controller, machines = Controller(servers), servers.machines
+    for name in NAMES:
+        machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
+    controller.prepare("mgt1", ["n1", "n2"])
+    controller.prepare("mgt2")
+    controller.start_ssh("mgt3")
+    together(Server.install, list(machines.values()))
+    mgt1 = machines["mgt1"]
+    mgt1.shell("collective hardware enable --yes")
+    machines["mgt2"].shell("collective hardware enable --yes --feed")
+    for name, option in ("mgt2", ""), ("mgt3", "-n"):
+        machines[name].run("collective", "join", "mgt1", "-i", "-", stdin=mgt1.shell(f"collective invite {option} {name}"))
+    for machine in machines.values():
+        machine.run("touch", "/run/reboot-required")
+    # The new node is a warning that stays.
+    mgt1.shell("nodedefine n3 collective.managercandidates=mgt1; collective drain mgt2; collective pause")
+
+    assert controller.play()[1] == []
+    assert re.search("mgt3 is NOT REBOOTED.*paused", controller.output)
+    mgt1.run("collective", "resume")
+    controller.drained = ["mgt2"]
+    assert controller.play()[1] == ["mgt3"]
+    assert re.search("mgt1 is NOT REBOOTED.*only voter", controller.output)
+    shown = json.loads(mgt1.run("collective", "show", "--json"))
+    assert (shown["draining"], shown["nonvoting"]) == (["mgt2"], ["mgt3"])
+    assert json.loads(machines["mgt2"].run("collective", "hardware", "show", "--json"))["mode"] == "fed"
+    controller.play("--check")
+
+    # One server is off, which Ansible's exit status reports, and another one is reinstalled.
+    servers.switch_off("mgt2", "mgt3")
+    machines["mgt3"] = Server("mgt3", servers.hosts["mgt3"], f"{servers.folder}/new")
+    controller.start_ssh("mgt3")
+    assert controller.play(status=4)[1] == ["mgt3"]
+    assert not re.search("failed=[1-9]", controller.output)
+    shown = json.loads(mgt1.run("collective", "show", "--json"))
+    assert (shown["active"], shown["draining"], shown["nonvoting"]) == (["mgt3"], ["mgt2"], ["mgt3"])
 
 
 def copies_of_the_rpm(folder, platform):

@@ -142,6 +142,7 @@ class Room:
     """`servers` has the machines by their names. Confluent does not run yet."""
 
     NAMES = "mgt1", "mgt2", "mgt3"
+    SERVER = Server
 
     def __init__(self):
         for program in ("systemd-nspawn", "/lib/systemd/systemd", "ipmi_sim"):
@@ -165,7 +166,7 @@ class Room:
                               text=True, check=False)
         assert done.returncode == 0, done.stderr
         for name in self.NAMES:
-            self.servers[name] = Server(self, name)
+            self.servers[name] = self.SERVER(self, name)
         for server in self.servers.values():
             server.wait().write("/usr/bin/ssh", SSH, "0755")
         host = self.wire.host("nodes")

@@ -1,0 +1,159 @@
+"""etc/playbook.yml on a head node and a diskless service node, with the real confluent, nginx and tftpd. The agent is
+part of the image. These machines have no SSH server, so Ansible's `ssh` enters their namespaces."""
+
+import json
+import os
+import pathlib
+import re
+import shutil
+
+import pytest
+
+from harness.confluent_machine import Room, Server
+from harness.confluent_steps import SIGN, repeat
+from harness.machine import ENTER, ENVIRONMENT
+from harness.paths import TOP
+from harness.process import Process
+from harness.required import missing
+from harness.wait import wait_until
+
+pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
+
+SSH = f"""#!/bin/bash
+pid=$(cat "$HOME/${{@: -2:1}}.pid") && [ -e /proc/$pid/ns/mnt ] || exit 255
+exec nsenter -t $pid {' '.join(ENTER)} -- {' '.join(ENVIRONMENT)} sh -c "${{@: -1}}"
+"""
+CONFIGURATION = """[defaults]
+inventory = {0}/inventory
+remote_user = root
+interpreter_python = /usr/bin/python3
+[ssh_connection]
+pipelining = true
+ssh_args =
+ssh_executable = {0}/ssh
+"""
+NGINX = """user confluent;
+pid /run/nginx.pid;
+events {}
+http {
+    server {
+        listen 443 ssl;
+        listen [::]:443 ssl;
+        ssl_certificate /etc/nginx/cert.pem;
+        ssl_certificate_key /etc/nginx/key.pem;
+        location /confluent-public/ { alias /var/lib/confluent/public/; }
+        location /confluent-api/ { proxy_pass http://127.0.0.1:4005/; }
+    }
+}
+"""
+IMAGE = """
+mkdir -p /srv/tftp /var/log/nginx /var/lib/nginx /opt/confluent/lib/ipxe
+echo ipxe | tee /opt/confluent/lib/ipxe/ipxe.efi /opt/confluent/lib/ipxe/ipxe.kkpxe
+chown confluent: /var/lib/confluent
+systemd-run in.tftpd --foreground --user confluent --secure /srv/tftp
+systemctl add-wants multi-user.target nginx
+systemctl enable --now confluent
+"""
+
+
+class Deployer(Server):
+    """It shares /var/lib/confluent with the others, and can add iPXE to confluent's files."""
+
+    def software(self):
+        files, (confluent, *binds) = super().software()
+        shutil.copytree(re.split("[=:]", confluent)[1], f"{self.disk}/root/opt/confluent")
+        os.makedirs(f"{self.room.folder}/shared", exist_ok=True)
+        return files | {"etc/nginx/nginx.conf": NGINX}, [*binds, f"--bind={self.room.folder}/shared:/var/lib/confluent"]
+
+    def start_image(self):
+        # Confluent asks for the version of ssh.
+        self.wait().write("/usr/bin/ssh", "#!/bin/sh\necho OpenSSH_9.2p1 >&2\n", "0755")
+        self.shell(IMAGE)
+        repeat(self, "nodelist")
+        self.install_agent()
+        pathlib.Path(self.room.folder, f"{self.name}.pid").write_text(self._first_process())
+
+
+class Rack(Room):
+    NAMES = "mgt1", "sn1"
+    SERVER = Deployer
+
+    def boot_blank(self):
+        former = self.servers["sn1"]
+        os.unlink(f"{self.folder}/sn1.pid")
+        former.kill()
+        former.names.close()
+        shutil.rmtree(former.disk)
+        repeat(self.servers["mgt1"], "nodeattrib n1 collective.manager | grep mgt1")
+        self.servers["sn1"] = Deployer(self, "sn1", former.host)
+        self.servers["sn1"].start_image()
+
+    def play(self, *arguments):
+        """Returns the number of changes."""
+        ansible = Process("ansible", ["ansible-playbook", f"{TOP}/etc/playbook.yml", "-e", "time_limit=90s", *arguments],
+                          env={"PATH": os.environ["PATH"], "HOME": self.folder, "LANG": "C.UTF-8"})
+        try:
+            while ansible.running:
+                machine = self.servers["sn1"].process
+                wait_until(lambda: not (ansible.running and machine.running), 900, "the playbook to end, or a reboot")
+                if not machine.running:
+                    self.boot_blank()
+        finally:
+            ansible.kill()
+            print(ansible.text)
+        assert ansible.popen.returncode == 0
+        return sum(map(int, re.findall(r" changed=(\d+)", ansible.text)))
+
+
+@pytest.fixture(name="rack")
+def make_rack():
+    for program in "ansible-playbook", "nginx", "in.tftpd", "cpio":
+        if not shutil.which(program):
+            missing(f"{program} is not installed")
+    rack = Rack()
+    try:
+        folder = pathlib.Path(rack.folder)
+        (folder / "inventory").write_text("[collective]\nmgt1\n[service_nodes]\nsn1\n")
+        (folder / ".ansible.cfg").write_text(CONFIGURATION.format(folder))
+        (folder / "ssh").write_text(SSH)
+        (folder / "ssh").chmod(0o755)
+        rack.boot()
+        for server in rack.servers.values():
+            server.start_image()
+        yield rack
+    finally:
+        print("".join(server.dump() for server in rack.servers.values()))
+        rack.close()
+
+
+def expect_deploying(rack):
+    """Returns the keys of sn1 that nodes trust."""
+    head, server = rack.servers.values()
+    assert json.loads(head.type("collective show --json"))["nonvoting"] == ["sn1"]
+    assert head.type("nodelist collective.manager=sn1") == "n1\nn2\n"
+    assert re.search("ok +web server, TFTP", head.type("collective check"))
+    server.type(SIGN)
+    return head.type("cat /var/lib/confluent/public/site/*/sn1.*")
+
+
+@pytest.mark.takes(300)
+def test_one_run_brings_a_blank_service_node_back(rack):
+    head = rack.servers["mgt1"]
+    head.type("collective hardware enable --yes")
+    head.type("nodedefine n1,n2 collective.managercandidates=sn1,mgt1 collective.preferredmanager=sn1 "
+              "collective.manager=mgt1 deployment.useinsecureprotocols=firmware")
+    head.type("osdeploy initialize -s -a -t -p && systemctl restart nginx")
+    assert rack.play()
+    keys = expect_deploying(rack)
+
+    rack.boot_blank()
+    assert rack.play("--limit", "sn1")
+    assert expect_deploying(rack) == keys
+    assert rack.play() == 0
+
+    # The only voter can't be spared, and the service node loses everything.
+    for server in rack.servers.values():
+        server.run("touch", "/run/reboot-required")
+    assert rack.play()
+    assert [server.has("/run/reboot-required") for server in rack.servers.values()] == [True, False]
+    assert expect_deploying(rack) == keys
