@@ -152,7 +152,8 @@
           failed_when: false
 
         # This includes those that --limit leaves out.
-        - name: Ask the head nodes
+        - &ask
+          name: Ask the head nodes
           ansible.builtin.command: /usr/bin/collective status --json
           delegate_to: "{{ item }}"
           loop: "{{ heads }}"
@@ -282,7 +283,7 @@
             cd /var/lib/confluent/public
             [ -e /etc/confluent/ssh/ca ] || touch {{ pending }}.initialize {{ pending }}.new-keys
             root_key=
-            if [ -e {{ pending }}.new-keys ] && ls /root/.ssh/*.pub; then
+            if [ -e {{ pending }}.new-keys ] && ls ~root/.ssh/*.pub; then
                 root_key=-u
             fi
             /opt/confluent/bin/osdeploy initialize $root_key -s -a -t -p
@@ -404,6 +405,8 @@
   gather_facts: false
   vars: *vars
   tasks:
+    - *ask
+
     - name: Ask whether the server has joined
       ansible.builtin.stat:
         path: "{{ pending }}.rebalance"

@@ -169,7 +169,8 @@ def test_the_playbook_takes_a_site_as_its_administrator_has_left_it(servers):
     mgt1.shell("collective hardware enable --yes")
     machines["mgt2"].shell("collective hardware enable --yes --feed")
     for name, option in ("mgt2", ""), ("mgt3", "-n"):
-        machines[name].run("collective", "join", "mgt1", "-i", "-", stdin=mgt1.shell(f"collective invite {option} {name}"))
+        token = mgt1.shell(f"collective invite {option} {name}")
+        machines[name].run("collective", "join", "mgt1", "-i", "-", stdin=token)
     for machine in machines.values():
         machine.run("touch", "/run/reboot-required")
     # The new node is a warning that stays.

@@ -90,7 +90,8 @@ class Rack(Room):
 
     def play(self, *arguments):
         """Returns the number of changes."""
-        ansible = Process("ansible", ["ansible-playbook", f"{TOP}/etc/playbook.yml", "-e", "time_limit=90s", *arguments],
+        ansible = Process("ansible",
+                          ["ansible-playbook", f"{TOP}/etc/playbook.yml", "-e", "time_limit=90s", *arguments],
                           env={"PATH": os.environ["PATH"], "HOME": self.folder, "LANG": "C.UTF-8"})
         try:
             while ansible.running:
