@@ -126,6 +126,31 @@ END
 	echo "passed: the report of newer versions"
 }
 
+# offline_parts: builds the parts from the kept inputs, with the pins in $work and without a network.
+offline_parts() {
+	unshare --net sh "$work/packaging/release/parts.sh" "$work/parts"
+}
+
+check_inputs() {
+	version=$("$parts/etcd/etcd" --version | sed -n 's/^etcd Version: //p')
+	archive=$work/parts/inputs/etcd-v$version-linux-amd64.tar.gz
+	mkdir "$work/parts"
+	cp -R "$parts/inputs" "$work/parts"
+	cp -R "$top/etc/packaging" "$work"
+	tar -C "$parts" --transform "s/^etcd/etcd-v$version-linux-amd64/" -czf "$work/etcd.tar.gz" etcd
+	sum=$(sha256sum <"$work/etcd.tar.gz" | cut -d' ' -f1)
+	sed -i "s/^etcd .*/etcd archive etcd $version Apache-2.0 $sum/" "$work/packaging/release/pins"
+	echo damaged >"$archive"
+	refused "the pin has '$sum'" offline_parts
+	mv "$work/etcd.tar.gz" "$archive"
+	offline_parts
+	for result in etcd lists/conda lists/debian; do
+		diff -r "$parts/$result" "$work/parts/$result" || fail "the kept inputs give another $result"
+	done
+	rm -rf "$work/parts"
+	echo "passed: the parts from kept inputs, and etcd from an archive"
+}
+
 pin_of() {
 	awk -v package="$1" '$3 == package { print $4 }' "$scripts/pins"
 }
@@ -133,6 +158,7 @@ pin_of() {
 check_sums "$release"
 check_signing
 check_newer
+check_inputs
 check_rpm el8 "$GLIBC"
 check_rpm sles15 "$GLIBC"
 check_rpm el9 "$GLIBC|$OPENSSL"
@@ -143,8 +169,9 @@ check_files "$work/ubuntu" "$GLIBC|$OPENSSL"
 echo "passed: the package for Ubuntu"
 
 root=$work/el8
-"$root/usr/libexec/collective/etcd" --version | grep -xF "etcd Version: $(pin_of golang-etcd-server-dev)" ||
+"$root/usr/libexec/collective/etcd" --version | grep -xF "etcd Version: $(awk '$1 == "etcd" { print $4 }' "$scripts/pins")" ||
 	fail "etcd is not the pinned one"
+grep -lE 'DefaultGODEBUG=.*tls(sha1|3des)=1' "$root"/usr/libexec/collective/etcd* | none "SHA-1 or 3DES is allowed in"
 grep -qF "$(pin_of libevent)-stable" "$root/usr/sbin/collectived" || fail "libevent is not the pinned one"
 mkdir -p "$root/lib64" "$root/bin" "$root/proc" "$root/dev" "$root/tmp" "$root/demo"
 cp -a "$parts"/tool/*/sysroot/lib64/. "$root/lib64"

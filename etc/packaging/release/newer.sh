@@ -5,7 +5,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$2"
 folder=$(cd "$2" && pwd)
-pins=$(awk '/^[a-z]/ { print $1, $2, $3, $4 }' "$1")
+pins=$(awk '/^[a-z]/ { print $1, ($2 == "archive" ? "sid" : $2), $3, $4 }' "$1")
 # shellcheck source=etc/packaging/suites.sh
 . "$here/../suites.sh"
 

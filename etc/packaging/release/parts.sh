@@ -2,6 +2,7 @@
 # parts.sh FOLDER: fetches and builds the tools and the bundled parts of a release, as `pins` lists them. A step that has
 # succeeded with the same pins is not repeated. FOLDER then has:
 #
+#   inputs/                              all downloads; with them, the rest can be built again without a network
 #   tool/, headers/, library/, static/   the compiler, and what the programs are compiled and linked against
 #   openssl/                             the private OpenSSL
 #   etcd/                                the static etcd, etcdctl and etcdutl
@@ -12,6 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$1"
 parts=$(cd "$1" && pwd)
 folder=$parts/debian
+inputs=$parts/inputs
 # shellcheck source=etc/packaging/suites.sh
 . "$here/../suites.sh"
 # shellcheck source=etc/packaging/release/common.sh
@@ -31,16 +33,50 @@ listed() {
 	cp -RL "$@" "$texts"
 }
 
+# keep NAME FUNCTION [ARGUMENT...]: sets `kept` to the folder with that input. Only if it is missing does the function run,
+# and download into the current folder.
+keep() {
+	kept=$inputs/$1
+	shift
+	if [ ! -d "$kept" ]; then
+		rm -rf "$kept.new"
+		mkdir -p "$kept.new"
+		(
+			cd "$kept.new"
+			"$@"
+			sha256sum -- * >.sums
+		)
+		mv "$kept.new" "$kept"
+	fi
+	(cd "$kept" && sha256sum -- * | diff .sums -) || die "$kept has changed: restore it, or remove it to fetch it again"
+}
+
 # ---- conda-forge ----
+
+mamba_create() {
+	CONDA_PKGS_DIRS=$parts/mamba/pkgs micromamba create -y -r "$parts/mamba" --override-channels -c conda-forge "$@"
+}
+
+# fetch_environment PART: the part's packages, and all that they need. The file `order` lists them as they are installed.
+fetch_environment() {
+	rm -rf "$parts/solved"
+	# shellcheck disable=SC2046 # one word for each package
+	mamba_create -p "$parts/solved" --json $(pinned "$1" | awk '{ print $1 "==" $2 }') >"$parts/solved.json"
+	jq -er '.actions.LINK[].fn' "$parts/solved.json" >order
+	while read -r file; do
+		cp "$(find "$parts/mamba/pkgs" -name "$file" -print -quit)" .
+	done <order
+	rm -rf "$parts/solved"
+}
 
 # environment PART [OPTION...]: installs the part's packages in a folder of that name.
 environment() {
 	part=$1
 	shift
+	keep "conda-$part-$(pinned "$part" | sha256sum | cut -c 1-8)" fetch_environment "$part"
 	rm -rf "${parts:?}/$part"
-	# shellcheck disable=SC2046 # one word for each package
-	micromamba create -y -r "$parts/mamba" -p "$parts/$part" --override-channels -c conda-forge "$@" \
-		$(pinned "$part" | awk '{ print $1 "==" $2 }')
+	awk -v kept="$kept" 'BEGIN { print "@EXPLICIT" } { print "file://" kept "/" $0 }' "$kept/order" >"$parts/$part.txt"
+	mamba_create -p "$parts/$part" --file "$parts/$part.txt" "$@"
 }
 
 # conda_info PART PACKAGE VERSION: the folder with the package's licence and recipe.
@@ -56,14 +92,14 @@ list_environment() {
 }
 
 step_conda() {
-	for part in tool go headers library; do
+	for part in tool headers library; do
 		environment "$part"
 	done
 	# OpenSSL has the folder of its configuration and modules compiled in.
 	environment openssl --relocate-prefix "$PRIVATE_LIBRARIES"
 	# The compiler would write its own folder into each program's search path.
 	sed -i 's/%{!static:-rpath [^}]*}//' "$parts"/tool/lib/gcc/*/*/specs
-	for part in go library openssl; do
+	for part in library openssl; do
 		list_environment "$part"
 	done
 }
@@ -74,50 +110,54 @@ step_conda() {
 check_pin() {
 	case ${3#*:} in
 	"$2"-*) ;;
-	*) die "Debian has $1 $3, and the pin is $2: update etc/packaging/release/pins" ;;
+	*) die "Debian has $1 $3, and the pin is $2: update etc/packaging/release/pins, or copy a former build's inputs to $inputs" ;;
 	esac
 }
 
-# fetch_source PACKAGE PIN FOLDER: its source package, in the latest revision that the mirror can deliver. Sets `revision`.
+origin_of() {
+	awk -v part="$1" '$1 == part { print $2; exit }' "$here/pins"
+}
+
+# use_suite_of PART
+use_suite_of() {
+	packages_of "$(origin_of "$1")" || die "cannot reach Debian's mirror: $folder/apt.log"
+}
+
+# fetch_source PACKAGE PIN: its source package, in the latest revision that the mirror can deliver.
 fetch_source() {
-	mkdir -p "$3"
+	use_suite_of source
 	for revision in $(apt_tool_aside apt-cache showsrc --only-source "$1" | sed -n 's/^Version: //p' | sort -rV); do
 		check_pin "$1" "$2" "$revision"
-		! (cd "$3" && apt_aside source --download-only --only-source "$1=$revision") || return 0
+		! apt_aside source --download-only --only-source "$1=$revision" || return 0
+		rm -f ./*
 		echo "warning: the mirror lists $1 $revision, but can't deliver it: a security fix may be missing"
 	done
 	die "cannot fetch $1: $folder/apt.log"
 }
 
-# use_suite_of PART
-use_suite_of() {
-	packages_of "$(awk -v part="$1" '$1 == part { print $2; exit }' "$here/pins")" ||
-		die "cannot reach Debian's mirror: $folder/apt.log"
+# fetch_go_packages PACKAGE PIN: etcd's source, and that of all that it imports.
+fetch_go_packages() {
+	use_suite_of etcd
+	package_whole "$1" || die "cannot fetch etcd: $folder/apt.log"
+	mv "$folder"/cache/archives/golang-*.deb .
+	check_pin "$1" "$2" "$(dpkg-deb --field "$1"_*.deb Version)"
+	rm -rf "$folder/cache" "$folder/lists"
 }
 
 step_debian() {
 	rm -rf "$folder" "$parts/sources"
-	use_suite_of source
+	mkdir "$folder"
 	pinned source | while read -r package version licence; do
-		fetch_source "$package" "$version" "$folder/source/$package"
-		dpkg-source -x "$folder/source/$package"/*.dsc "$folder/$package"
+		keep "$package-$version" fetch_source "$package" "$version"
+		dpkg-source --no-copy -x "$kept"/*.dsc "$folder/$package"
+		revision=$(sed -n '/^Version: /{s///p;q;}' "$kept"/*.dsc)
 		listed "$package" "$revision" "$licence" Debian "$folder/$package/debian/copyright"
 	done
 	pinned library | grep LGPL | while read -r package version _; do
-		fetch_source "$package" "$version" "$folder/source/$package"
+		keep "$package-$version" fetch_source "$package" "$version"
 		mkdir -p "$parts/sources/$package"
-		cp -R "$folder/source/$package"/*.orig.tar.* "$(conda_info library "$package" "$version")/recipe" \
-			"$parts/sources/$package"
+		cp -R "$kept"/*.orig.tar.* "$(conda_info library "$package" "$version")/recipe" "$parts/sources/$package"
 	done
-	use_suite_of etcd
-	package_whole "$(pinned etcd | cut -d' ' -f1)" || die "cannot fetch etcd: $folder/apt.log"
-	for deb in "$folder"/cache/archives/golang-*.deb; do
-		# shellcheck disable=SC2016 # a template of dpkg
-		dpkg-deb --show --showformat='${Package} ${Version}\n' "$deb" >>"$folder/versions"
-		package=$(tail -n 1 "$folder/versions" | cut -d' ' -f1)
-		dpkg-deb --fsys-tarfile "$deb" | tar -C "$folder/root" -xv | sed "s/\$/ $package/" >>"$folder/files"
-	done
-	rm -rf "$folder/cache" "$folder/lists"
 }
 
 # ---- what is compiled ----
@@ -201,9 +241,29 @@ licences_in() {
 		upstream && sub(/^License: */, "") && !seen[$0]++ { printf "%s%s", n++ ? ", " : "", $0 }' "$1"
 }
 
-step_etcd() {
+unpack_go_packages() {
+	rm -rf "$folder/root" "$folder/versions" "$folder/files"
+	mkdir -p "$folder/root"
+	for deb; do
+		# shellcheck disable=SC2016 # a template of dpkg
+		dpkg-deb --show --showformat='${Package} ${Version}\n' "$deb" >>"$folder/versions"
+		package=$(tail -n 1 "$folder/versions" | cut -d' ' -f1)
+		dpkg-deb --fsys-tarfile "$deb" | tar -C "$folder/root" -xv | sed "s/\$/ $package/" >>"$folder/files"
+	done
+}
+
+# etcd_from_debian PACKAGE PIN
+etcd_from_debian() {
+	environment go
+	list_environment go
+	keep "$1-$2" fetch_go_packages "$1" "$2"
+	unpack_go_packages "$kept"/*.deb
 	set -- go.etcd.io/etcd/server go.etcd.io/etcd/etcdctl go.etcd.io/etcd/etcdutl
-	rm -rf "$parts/etcd"
+	# Without modules Go ignores go.mod, and keeps the defaults of its version 1.20: SHA-1 and 3DES in TLS.
+	for program; do
+		tree=$folder/root/usr/share/gocode/src/$program
+		awk '$1 == "go" { print "//go:debug default=go" $2 "\npackage main" }' "$tree/go.mod" >"$tree/godebug.go"
+	done
 	go build -trimpath -ldflags='-s -w' -o "$parts/etcd/" "$@"
 	mv "$parts/etcd/server" "$parts/etcd/etcd"
 	# Only the Debian packages that have a file in one of the programs are bundled.
@@ -214,11 +274,36 @@ step_etcd() {
 		sort -u | grep -wFf - "$folder/versions" | while read -r package revision; do
 		copyright=$folder/root/usr/share/doc/$package/copyright
 		if [ "$package" = "$(pinned etcd | cut -d' ' -f1)" ]; then
-			check_pin "$package" "$(pin_of "$package")" "$revision"
 			package=etcd
 		fi
 		listed "${package%-dev}" "$revision" "$(licences_in "$copyright")" Debian "$copyright"
 	done
+}
+
+# etcd_from_archive PIN
+etcd_from_archive() {
+	release=etcd-v$1-linux-amd64
+	file=$inputs/$release.tar.gz
+	[ -f "$file" ] || die "$file is missing: download it from etcd's releases"
+	expected=$(awk '$1 == "etcd" { print $6 }' "$here/pins")
+	found=$(sha256sum <"$file" | cut -d' ' -f1)
+	[ "$found" = "$expected" ] ||
+		die "$file has the SHA-256 $found, and the pin has '$expected': compare both with SHA256SUMS of etcd's release"
+	tar -C "$parts/etcd" --no-same-owner --strip-components=1 -xf "$file" \
+		"$release/etcd" "$release/etcdctl" "$release/etcdutl"
+	"$parts/etcd/etcd" --version | grep -xF "etcd Version: $1" || die "$file does not hold etcd $1: correct the pin"
+	listed etcd "$1" Apache-2.0 upstream /usr/share/common-licenses/Apache-2.0
+}
+
+step_etcd() {
+	rm -rf "$parts/etcd"
+	mkdir "$parts/etcd"
+	package=$(pinned etcd | cut -d' ' -f1)
+	if [ "$(origin_of etcd)" = archive ]; then
+		etcd_from_archive "$(pin_of "$package")"
+	else
+		etcd_from_debian "$package" "$(pin_of "$package")"
+	fi
 	# Debian's copyright files refer to these.
 	cp /usr/share/common-licenses/Apache-2.0 /usr/share/common-licenses/MPL-2.0 "$parts/licences"
 }
