@@ -8,6 +8,7 @@ import pytest
 from harness import detached
 from harness.manual import blocks
 from harness.typist import NODES, Room
+from harness.wait import wait_until
 
 
 @pytest.mark.takes(55)
@@ -44,3 +45,24 @@ def test_the_procedures_work_as_they_are_written(new_site, tmp_path):
         room.place(name, site.agent(f"new-{name}"))
         room.type(lines)
         room.assert_well()
+
+
+@pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
+def test_the_reboot_script_takes_a_site_as_its_administrator_has_left_it(new_site, tmp_path):
+    site = new_site(confluent=None, failover={"start_delay": 1, "hold_down": 1})
+    heads = site.grown(3)
+    room = Room(site, tmp_path, [*heads, *(site.add(heads[0], name, "-n") for name in ("sn1", "sn2"))])
+    heads[0].run("nodedefine n1-n4 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt1")
+    heads[0].run("nodedefine new collective.managercandidates=mgt1,mgt2")
+    room.switch_off("sn1")
+    wait_until(lambda: {"offline", "unmanaged"} <= {f["id"] for f in heads[0].raw_show()["attention"]}, 30,
+               "the warnings")
+    room.shell("collective drain mgt3 && collective drain sn2 --stop --timeout 1m --reason memory && "
+               "collective drain mgt2 --stop --timeout 1m --reason reboot", "mgt1")
+
+    (script,) = blocks("Reboot all servers in turn")
+    room.shell("\n".join(script).replace("mgt1 mgt2 mgt3", "sn1 mgt1 mgt2 mgt3 sn2"))
+    assert sorted(room.booted) == ["mgt1", "mgt2", "mgt3"]
+    assert heads[0].raw_show()["draining"] == ["mgt3", "sn2"]
+    assert sorted(site.managers()[f"n{i}"] for i in range(1, 5)) == ["mgt1", "mgt1", "mgt2", "mgt2"]

@@ -10,6 +10,7 @@ import pytest
 
 from harness import released
 from harness.machine import Machine, require_machines
+from harness.manual import blocks
 from harness.netns import Wire
 from harness.wait import wait_until
 
@@ -81,8 +82,7 @@ def test_the_deb_is_installed_upgraded_and_removed(boot):
     installed_files(machine)
     assert machine.run("collective", "show") == "Collective mode not enabled on this system\n"
     assert "There is no licence yet" in machine.run("cat", "/usr/share/doc/collective/copyright")
-    assert "/etc/confluent/collective.conf" in machine.run(
-        "dpkg-query", "-W", "-f", "${Conffiles}", "collective")
+    machine.run("cmp", "/etc/confluent/collective.conf", "/usr/share/doc/collective/collective.conf")
     found(machine)
 
     # the lease of before it is the lease of after it: nobody sees the member go
@@ -106,6 +106,53 @@ def test_the_deb_is_installed_upgraded_and_removed(boot):
     assert not machine.has("/var/lib/collectived") and not machine.has("/etc/confluent/collective.conf")
     for key in KEYS:
         assert machine.has("/etc/confluent/" + key) and "/etc/confluent/" + key in said, said
+
+
+@pytest.mark.takes(40)
+def test_the_firewall_of_the_guide_admits_only_members_to_etcd(boot):
+    mgt1, mgt2, node = boot("mgt1"), boot("mgt2"), boot("n1")
+    mgt1.run("systemctl", "start", "firewalld")
+    install(mgt1)
+    install(mgt2)
+    (lines,) = blocks("Open the ports", "setup.md")
+    mgt1.shell("\n".join(lines).replace("10.0.0.2", mgt2.host.ip))
+    mgt2.run("collective", "join", "mgt1", "-i", "-", stdin=mgt1.run("collective", "invite", "mgt2"))
+    mgt2.run("collective", "status", "--wait")
+
+    def open_to(machine):
+        return [port for port in (13001, 13002, 13003) if machine.ask("bash", "-c", f": </dev/tcp/mgt1/{port}")[0] == 0]
+    assert open_to(mgt2) == [13001, 13002, 13003]
+    assert open_to(node) == [13001]
+
+
+# Other comments in the sample. Up to 0.5.0 the configuration was a conffile.
+FORMER_DEB = """
+dpkg-deb -R /root/collective.deb /root/former
+cd /root/former
+sed -i 's/^Version: .*/Version: 0.5.0-1/' DEBIAN/control
+echo '# a former comment' | tee -a usr/share/collective/collective.conf usr/share/doc/collective/collective.conf
+if [ $0 = conffile ]; then
+    mv usr/share/collective/collective.conf etc/confluent
+    echo /etc/confluent/collective.conf >>DEBIAN/conffiles
+fi
+dpkg-deb -Znone -b . /root/former.deb
+"""
+
+
+@pytest.mark.parametrize("former", ["conffile", "sample"])
+def test_an_unattended_upgrade_keeps_an_edited_configuration_and_renews_a_sample(boot, former):
+    machine, path = boot("mgt1"), "/etc/confluent/collective.conf"
+    machine.run("sh", "-euc", FORMER_DEB, former)
+    for edited in True, False:
+        machine.run("dpkg", "-i", "/root/former.deb")
+        assert "a former comment" in machine.run("cat", path)
+        if edited:
+            machine.write(path, CONFIGURATION)
+        install(machine)
+        sample = machine.run("cat", "/usr/share/doc/collective/collective.conf")
+        assert machine.run("cat", path) == (CONFIGURATION if edited else sample)
+        machine.run("dpkg", "--purge", "collective")
+        assert not machine.has(path)
 
 
 def test_the_first_package_takes_over_from_release_0_1_0(boot):
