@@ -159,6 +159,8 @@
           loop: "{{ heads }}"
           run_once: true
           ignore_unreachable: true
+          # With run_once, Ansible would end the play for an unreachable host all the same.
+          ignore_errors: true
           register: asked
           check_mode: false
           changed_when: false
