@@ -382,6 +382,16 @@ static bool pace_add(struct mirror *m, struct entry *e)
 	return true;
 }
 
+static void pace_add_all(struct mirror *m)
+{
+	struct entry *e;
+
+	m->pace.added = 0;
+	m->pace.begun = false;
+	mirror_foreach (e, m, MIRROR_NODES)
+		pace_add(m, e);
+}
+
 static void pace_close(struct mirror *m)
 {
 	size_t size = m->pace.begun ? MAX(MIRROR_ROUND, m->pace.added / PACE_ROUNDS + 1) : 1;
@@ -588,6 +598,8 @@ void mirror_await(struct mirror *m, const json *needs, int64_t ticket)
 
 void mirror_allow(struct mirror *m, bool consoles, enum mirror_service service)
 {
+	if (consoles && !m->allow_consoles)
+		pace_add_all(m);
 	if (service != m->service || consoles != m->allow_consoles)
 		mirror_touch_nodes(m, service == m->service);
 	m->allow_consoles = consoles;
@@ -647,7 +659,7 @@ void mirror_inherit(struct mirror *m, const char *node)
 
 void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, bool paced)
 {
-	struct entry *member, *e;
+	struct entry *member;
 
 	json_free(m->attributes);
 	m->attributes = attributes;
@@ -656,8 +668,7 @@ void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, boo
 		mirror_entry(m, MIRROR_NODES, member->name);
 	mirror_touch_nodes(m, false);
 	m->pace.needed = paced;
-	mirror_foreach (e, m, MIRROR_NODES)
-		pace_add(m, e);
+	pace_add_all(m);
 }
 
 /* ---- questions ---- */

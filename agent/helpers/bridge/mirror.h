@@ -88,8 +88,8 @@ void mirror_inherit(struct mirror *m, const char *node);
 /* The list of members that goes with the load. */
 json *mirror_members(const struct mirror *m);
 /* Takes `attributes`, an object with the names that this confluent knows. members_as_nodes: it evaluates candidates only if
- * all of them are nodes. paced: its IPMI consoles have to reconnect in rounds: now, after mirror_reopen(), and when
- * many nodes come from other members. */
+ * all of them are nodes. paced: its IPMI consoles have to reconnect in rounds: now, after mirror_reopen(), when
+ * they are allowed again, and when many nodes come from other members. */
 void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, bool paced);
 
 /* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */

@@ -483,6 +483,19 @@ START_TEST(consoles_close_and_open_in_rounds_of_which_the_first_has_one)
 }
 END_TEST
 
+START_TEST(consoles_that_are_allowed_again_begin_with_one)
+{
+	take_over(3, true);
+	mirror_allow(m, false, MIRROR_MUTE);
+	settle();
+	mirror_allow(m, true, MIRROR_SERVES);
+	settle();
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), 1);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGIN), 1);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), 3);
+}
+END_TEST
+
 START_TEST(only_a_large_takeover_by_a_paced_confluent_waits_for_rounds)
 {
 	static const struct {
@@ -1096,6 +1109,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, consoles_close_and_open_in_rounds_of_which_the_first_has_one);
 	tcase_add_loop_test(tcase, any_number_of_consoles_is_back_within_20_s_of_a_load, 0, 3);
 	tcase_add_test(tcase, a_node_is_served_while_its_console_waits_untouched);
+	tcase_add_test(tcase, consoles_that_are_allowed_again_begin_with_one);
 	tcase_add_loop_test(
 		tcase, only_a_large_takeover_by_a_paced_confluent_waits_for_rounds, 0, 3);
 	tcase_add_test(tcase, a_deferred_console_closes_with_the_others);
