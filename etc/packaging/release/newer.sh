@@ -1,11 +1,13 @@
 #!/bin/sh
-# newer.sh PINS FOLDER: reports each pin for which a newer version is offered: by its origin, or by Debian unstable, which
+# newer.sh PINS FOLDER [LIST]: reports each pin for which a newer version is offered: by its origin, or by Debian unstable, which
 # often has a fix first. An origin that does not answer is reported too, and is no failure. FOLDER gets the indexes.
+# LIST has the bundled sources of Debian. Their inputs are kept, so only this report shows a new revision.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "$2"
 folder=$(cd "$2" && pwd)
 pins=$(awk '/^[a-z]/ { print $1, ($2 == "archive" ? "sid" : $2), $3, $4 }' "$1")
+list=${3:-/dev/null}
 # shellcheck source=etc/packaging/suites.sh
 . "$here/../suites.sh"
 
@@ -47,9 +49,21 @@ report() {
 	[ -z "$newer" ] || echo "release: $package ($part) is pinned at $pin; $1 has $newer"
 }
 
+report_revision() {
+	bundled=$(awk -v package="$package" '$1 == package { print $2 }' "$list")
+	[ -n "$bundled" ] || return 0
+	awk -v suite="$origin/main" -v package="$package" '$1 == package && $6 == suite { print $3 }' "$folder/offered" |
+		sort -u | while read -r revision; do
+		if dpkg --compare-versions "$revision" gt "$bundled"; then
+			echo "release: warning: the kept input of $package is $bundled; $origin has $revision, which may be a security fix"
+		fi
+	done
+}
+
 ask_debian >"$folder/offered" || echo "release: warning: cannot ask Debian for newer versions: $folder/apt.log"
 echo "$pins" | while read -r part origin package pin; do
 	report "$origin" || echo "release: warning: $origin lists no version of $package, so a newer one may exist"
+	report_revision
 	case $part/$origin in
 	tool/* | headers/* | */sid) ;;
 	*) report sid || : ;;

@@ -143,4 +143,4 @@ else
 fi
 mv "$work/out" "$out"
 ls -l "$out"
-sh "$here/newer.sh" "$here/pins" "$parts/newer"
+sh "$here/newer.sh" "$here/pins" "$parts/newer" "$parts/lists/debian"
