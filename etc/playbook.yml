@@ -189,21 +189,22 @@
       block:
         # The keys of a deleted member may be stolen.
         - name: Read the saved keys
-          ansible.builtin.slurp:
-            src: "{{ saved_keys }}"
+          ansible.builtin.shell: stat -c %Y {{ saved_keys }} && base64 -w 0 {{ saved_keys }}
           delegate_to: "{{ item }}"
           loop: "{{ answers | map(attribute='item') | list if is_service_node and record else [] }}"
           register: saved
           failed_when: false
+          changed_when: false
           no_log: true
 
-        - name: Restore the keys
+        # A head node that was off during the last run may have keys that were replaced since.
+        - name: Restore the newest keys
           ansible.builtin.shell:
             cmd: base64 -d | tar -xpz -C /etc/confluent
-            stdin: "{{ copies[0].content }}"
+            stdin: "{{ (copies | sort(attribute='stdout') | last).stdout_lines[1] }}"
             creates: /etc/confluent/ssh/ca
           vars:
-            copies: "{{ saved.results | default([]) | selectattr('content', 'defined') | list }}"
+            copies: "{{ saved.results | default([]) | selectattr('stdout_lines.1', 'defined') | list }}"
           when: copies | length > 0
           no_log: true
 
@@ -354,7 +355,8 @@
       vars:
         members: "{{ (before.stdout | from_json).members }}"
         working: "{{ members | selectattr('eligible') | rejectattr('stop') | rejectattr('state', '==', 'offline') | list }}"
-        lasting: "{{ ['paused', 'drained', 'orphaned', 'no_candidates'] + (['quorum'] if working | length < 3 else []) }}"
+        needed: "{{ [members | selectattr('etcd_role', '==', 'voter') | list | length // 2 + 2, 3] | max }}"
+        lasting: "{{ ['paused', 'drained', 'orphaned', 'no_candidates'] + (['quorum'] if working | length < needed | int else []) }}"
         reasons: "{{ (turn.stdout | default('{}', true) | from_json).reasons | default([]) | map(attribute='id') | list }}"
       when: inventory_hostname not in members | selectattr('draining') | map(attribute='name')
       register: turn
