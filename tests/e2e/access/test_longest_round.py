@@ -213,8 +213,10 @@ def agent(world):
 
 @pytest.mark.essential
 @pytest.mark.takes(40)
-@pytest.mark.parametrize("table", [OPERATIONS, PATHS], ids=["operations", "paths"])
+@pytest.mark.parametrize("table", [OPERATIONS, pytest.param(PATHS, marks=pytest.mark.alone)],
+                         ids=["operations", "paths"])
 def test_no_round_is_long(agent, table):
+    """The largest writes take many rounds in a row. With sanitizers and a tenth of a processor, they cost the lease."""
     problems = [problem for name, cases in table.items() for case in cases
                 for problem in problems_of(agent, name, case)]
     assert not problems, "\n".join(problems)
