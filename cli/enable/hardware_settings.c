@@ -18,8 +18,10 @@
 /* The next line that is neither empty nor a comment; "" if there is none. */
 static const char *settings_next(struct service_line line)
 {
-	while (service_line_next(&line) && line.kind == SERVICE_COMMENT)
-		continue;
+	while (service_line_next(&line)) {
+		if (line.kind != SERVICE_COMMENT)
+			break;
+	}
 	return line.text;
 }
 

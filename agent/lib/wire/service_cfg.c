@@ -108,11 +108,11 @@ int service_cfg_read_logs(const char *folder, char **ret, struct err *err)
 	if (rc < 0)
 		return rc;
 	/* Confluent would interpolate a percent sign. */
-	if (path && (*path != '/' || strchr(path, '%')))
-		return err_set(err, -EINVAL,
-			"invalid logdirectory '%s' in %s/" SERVICE_CFG
-			": use an absolute path without %%",
-			text_printable(path, strlen(path), shown), folder);
-	*ret = TAKE(path);
-	return 0;
+	if (!path || (*path == '/' && !strchr(path, '%'))) {
+		*ret = TAKE(path);
+		return 0;
+	}
+	return err_set(err, -EINVAL,
+		"invalid logdirectory '%s' in %s/" SERVICE_CFG ": use an absolute path without %%",
+		text_printable(path, strlen(path), shown), folder);
 }
