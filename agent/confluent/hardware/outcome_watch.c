@@ -76,12 +76,13 @@ static const char *node_text(const struct db *db, uint32_t node, const char *att
 	return value.text;
 }
 
+/* A manager may be a costly expression, so this leaves updating the index to the scans of the failover. */
 static bool watch_counts_node(const struct outcome_watch *w, const struct db *db, uint32_t node)
 {
 	const struct api_database *database = w->config.database;
 	const bool alone = database->alone && database->alone(database->arg);
 
-	return (alone || db_managed_is(db, node, w->config.rt->identity->name)) &&
+	return (alone || text_eq(db_managed_text(db, node), w->config.rt->identity->name)) &&
 	       *node_text(db, node, "hardwaremanagement.manager");
 }
 
