@@ -20,7 +20,8 @@ def test_a_refused_load_is_reported_and_the_nodes_follow_by_calls(new_site, each
     server.control("disconnect")
     server.process("bridge").wait_for_line("confluent has failed to load the database", DEADLINE)
     site.serving()
-    assert server.value("n1", "location.room") == "a" and server.value("n1", "location.height") is None
+    server.has("n1", "location.room", "a")
+    assert server.value("n1", "location.height") is None
     server.has_consoles("n1")
 
 
