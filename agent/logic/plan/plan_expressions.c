@@ -3,7 +3,7 @@
  * made all the same.
  *
  * The check precedes the write, which may also set the attributes that an expression refers to. So it reports only what no
- * value of these could mend: an unknown name, or an error that the name of the node causes alone.
+ * value of these could fix: an unknown name, or an error that the name of the node causes alone.
  */
 #include "config.h"
 
