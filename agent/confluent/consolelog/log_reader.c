@@ -816,10 +816,12 @@ static enum log_console reader_console(struct reader *r, const struct folder *f,
 static const struct folder *reader_current_folder(const struct reader *r)
 {
 	const struct folder *set = &r->folders[0], *former = &r->folders[1];
-	const time_t in_set = set->dir ? reader_stat(r, set, INDEX, "").st_mtime : 0;
-	const time_t in_former = former->dir ? reader_stat(r, former, INDEX, "").st_mtime : 0;
+	time_t in_set;
 
-	return in_former > in_set ? former : set;
+	if (!former->dir)
+		return set;
+	in_set = set->dir ? reader_stat(r, set, INDEX, "").st_mtime : 0;
+	return reader_stat(r, former, INDEX, "").st_mtime > in_set ? former : set;
 }
 
 void log_read_consoles(const struct log_folder *folder, int64_t started, char *const *nodes,
