@@ -384,7 +384,7 @@ struct jobs *jobs_new(const struct command *cmd, const char *const *members, siz
 	if (!db)
 		jobs->busy = xasprintf("cannot list running jobs: %s", err.text);
 	else
-		jobs->round = ROUND + ROUND_PER_NODE * (usec_t)bitset_count(db_nodes(db));
+		jobs->round = ROUND + ROUND_PER_NODE * (usec_t)db_node_count(db);
 	for (size_t i = 0; i < n && db; i++) {
 		const struct roster_member *m =
 			roster_find(member_roster(parts->member), members[i]);
