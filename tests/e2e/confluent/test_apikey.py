@@ -1,8 +1,6 @@
 """Port 13001 while confluent follows the agent: nodes register their API keys there, beside members and joiners."""
 
-import base64
 import contextlib
-import os
 import re
 import select
 import socket
@@ -12,8 +10,6 @@ import time
 
 import pytest
 
-from harness.confluent import CONFLUENT
-from harness.confluents import followers
 from harness.follower_link import Frames
 from harness.hosting import External
 from harness.networks import AGENT_PORT, Namespaces
@@ -25,17 +21,9 @@ pytestmark = pytest.mark.confluent
 FAR, FAR6 = "192.0.2.7", "2001:db8::7"  # reach mgt1, but belong to none of its networks
 
 
-def follow(agent):
-    with open(os.open(agent.path("confluent-master.key"), os.O_CREAT | os.O_WRONLY, 0o600), "wb") as f:
-        f.write(base64.b64encode(os.urandom(32)) + b"\n")
-
-
 def start_pair(make_site):
     """The etcd is external, so that either member can lose it and still reach the other."""
-    site = make_site(etcd=External(), network=Namespaces(), confluent=followers() if CONFLUENT else None,
-                     log={"level": "debug"})
-    # A key is handed out when the real confluents have it.
-    return site.start(2).agents if CONFLUENT else site.collective(2, prepare=follow)
+    return make_site(etcd=External(), network=Namespaces(), log={"level": "debug"}).start(2).agents
 
 
 def on_host(host, line):
@@ -295,13 +283,8 @@ def test_other_tls_does_not_reach_the_agent(members):
     one, _ = members
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    with one.host.connect((one.host.ip, AGENT_PORT), 30) as plain:
-        if CONFLUENT:
-            with Frames(context.wrap_socket(plain)) as frames:
-                assert frames.receive() == "Confluent -- v4 --"
-        else:
-            with pytest.raises(OSError):
-                context.wrap_socket(plain)
+    with one.host.connect((one.host.ip, AGENT_PORT), 30) as plain, Frames(context.wrap_socket(plain)) as frames:
+        assert frames.receive() == "Confluent -- v4 --"
 
 
 def test_a_member_never_connects_from_the_port_of_a_node(members):
@@ -316,14 +299,14 @@ def test_a_member_never_connects_from_the_port_of_a_node(members):
 
 
 def test_the_port_of_a_server_that_is_alone_is_open_only_while_confluent_follows(new_site):
-    alone = new_site(network=Namespaces(), confluent=None).agent("mgt1")
-    alone.run("nodedefine g1 deployment.apiarmed=once")
+    site = new_site(network=Namespaces())
+    plain, followed = site.agent("mgt1"), site.server("mgt2")
+    followed.revive()
+    for agent in site.agents:
+        agent.run("nodedefine g1 deployment.apiarmed=once")
     with pytest.raises(ConnectionRefusedError):
-        ask(alone, "g1")
-    alone.term()
-    follow(alone)
-    alone.start()
-    wait_until(lambda: ask(alone, "g1", "::1"), 60, "a key")
+        ask(plain, "g1")
+    wait_until(lambda: ask(followed.agent, "g1", "::1"), 60, "a key")
 
 
 @pytest.mark.takes(12)
@@ -351,7 +334,6 @@ def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(new_si
         with pytest.raises(Refused):
             handshake.read_answer()
     assert stored(two, "k1", "deployment.apiarmed") == "once"
-    # An agent without a bridge waits 30 s for one.
     key = wait_until(lambda: ask(two, "k1", timeout=1), 60, "a key from the other member")
     assert key == stored(two, "k1", "crypted.selfapikey") and stored(two, "k1", "deployment.apiarmed") == ""
 
@@ -360,9 +342,7 @@ def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(new_si
 @pytest.mark.takes(20)
 def test_a_rollback_outlasts_a_loss_of_quorum(new_site, short_leases):
     one, _ = start_pair(new_site)
-    one.run("nodedefine i1-i2 deployment.apiarmed=once")
-    # An agent without a bridge waits 30 s for one, and refuses keys meanwhile.
-    wait_until(lambda: ask(one, "i2"), 60, "the first key")
+    one.run("nodedefine i1 deployment.apiarmed=once")
     with lost_answer(one, "i1"):
         one.world.cut_off(one)
     # Whether the first attempt is sent in vain or refused at once depends on when the lease ends.
