@@ -69,8 +69,8 @@ struct search {
 	struct backend *backend; /* NULL: the search has ended */
 	struct query current, *stack;
 	size_t n_stack;
-	bool split;    /* the current range has to be */
-	bool answered; /* so a confluent runs there */
+	bool split;	    /* the current range has to be */
+	usec_t answered_at; /* 0: never, so perhaps no confluent runs there */
 	char *found;
 	unsigned n_found;
 	struct loop_timer *repeat;
@@ -211,10 +211,12 @@ static void search_begin_pass(void *arg)
 
 static void search_time_out(struct search *s)
 {
+	const bool stalls = loop_now(s->jobs->env->rt->loop) >= s->answered_at + ROUND;
+
 	if (s->being_read && !s->found)
 		s->found = xstrdup("a command is reading the results of its jobs");
-	/* A search that is being repeated has had its answer. */
-	search_end(s, s->unread_before ? "" : "timed out");
+	/* A search that is being repeated has had its answer, but no client can read a result while confluent stalls. */
+	search_end(s, s->unread_before && !stalls ? "" : "timed out");
 }
 
 /* ---- answers ---- */
@@ -272,7 +274,7 @@ static void search_on_frame(const struct frame *frame, void *arg)
 	const char *string;
 	int64_t code;
 
-	s->answered = true;
+	s->answered_at = loop_now(s->jobs->env->rt->loop);
 	if (frame->type != FRAME_JSON || json_parse(frame->body, frame->len, &answer, NULL) < 0)
 		search_end(s, "its answer is not JSON");
 	else if (json_get(answer, "_requestdone"))
@@ -301,7 +303,7 @@ static void jobs_describe(struct jobs *jobs, const struct search *s, const struc
 		append(&jobs->busy, "; ",
 			xasprintf("confluent on %s is busy: %s%s", s->member, s->found,
 				s->n_found > NAMED_MAX ? ", and more" : ""));
-	else if (*s->error.text && (s->answered || in_service))
+	else if (*s->error.text && (s->answered_at || in_service))
 		append(&jobs->busy, "; ",
 			xasprintf("confluent on %s may be busy; cannot list its jobs: %s",
 				s->member,

@@ -96,6 +96,17 @@ def test_results_that_nobody_reads_do_not_refuse_a_drain(world, members):
 
 
 @pytest.mark.takes(20)
+def test_a_result_that_a_stalled_confluent_holds_refuses_a_drain(world, members):
+    program = world.hardware["mgt2"]
+    program.job(FIRMWARE, "n150", "1", "complete")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        asked = pool.submit(refused, members[0], "drain", "mgt2")
+        wait_until(lambda: program.asked().count(("retrieve", f"/nodes/n150/{FIRMWARE}/1")) > 1, 60, "a second pass")
+        program.process.stop()
+        assert "mgt2 may be busy" in asked.result()
+
+
+@pytest.mark.takes(20)
 def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(world, members):
     program = world.hardware["mgt2"]
     program.job(MEDIA, "n120", "1", None)
