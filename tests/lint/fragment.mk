@@ -3,7 +3,7 @@ lint_tests = \
 	tests/lint/includes.sh tests/lint/style.sh tests/lint/workplace.sh tests/lint/hardening.sh \
 	tests/lint/manual.sh tests/lint/shell.sh tests/lint/format.sh tests/lint/python.sh \
 	tests/lint/docs.sh tests/lint/faults.sh tests/lint/exempt.sh tests/lint/cppcheck.sh tests/lint/flake8.sh \
-	tests/lint/words.sh tests/lint/findings.sh
+	tests/lint/words.sh tests/lint/findings.sh tests/lint/keyspace.sh
 TESTS += $(lint_tests)
 EXTRA_DIST += $(lint_tests) tests/lint/lib.sh tests/lint/strip.awk tests/lint/includes.awk tests/lint/exempt.txt
 

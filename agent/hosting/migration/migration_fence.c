@@ -21,12 +21,6 @@
 #define LEAVE_TIMEOUT	(30 * USEC_PER_SEC) /* nobody knows how it stands until it has ended */
 #define ROUNDS_MAX	100		    /* of writing the records again */
 
-/* All that members write; what is left out are the keys that a transfer leaves out. */
-static const char *const folders[] = {KEY_CHANGES, KEY_COLLECTIVE, KEY_DRAINS, KEY_EDITS,
-	KEY_GROUPS, KEY_HISTORY, KEY_INCIDENTS, KEY_MASTERKEYS, KEY_MEMBERS, KEY_NODEINDEX,
-	KEY_NODES, KEY_PAUSE, KEY_PRESENCE, KEY_REBALANCE, KEY_REKEY, KEY_REMOVALS, KEY_REPORTS,
-	KEY_USERGROUPS, KEY_USERS, KEY_UUID, KEY_WRITES};
-
 struct migration_fence {
 	struct migration_fence_config config;
 	struct migration_record record;
@@ -264,6 +258,20 @@ void migration_fence_close(struct migration_fence *f)
 
 /* ---- leaving ---- */
 
+static bool row_is_copied(const struct keys_row *row)
+{
+	return !(row->flags & (KEYS_LEASED | KEYS_PER_ETCD));
+}
+
+static size_t count_copied_rows(void)
+{
+	size_t n = 0;
+
+	for (const struct keys_row *row = keys_rows; row->name; row++)
+		n += row_is_copied(row);
+	return n;
+}
+
 static struct etcd_txn *fence_build_leave(void *arg)
 {
 	struct migration_fence *f = arg;
@@ -274,9 +282,11 @@ static struct etcd_txn *fence_build_leave(void *arg)
 	f->undecided = true;
 	etcd_txn_if_create(txn, f->key, ETCD_EQUAL, f->create);
 	etcd_txn_if_create(txn, f->moved, ETCD_EQUAL, 0);
-	for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
-		CLEANUP(freep) char *folder = xasprintf("%s%s", prefix, folders[i]);
+	for (const struct keys_row *row = keys_rows; row->name; row++) {
+		CLEANUP(freep) char *folder = xasprintf("%s%s", prefix, row->name);
 
+		if (!row_is_copied(row))
+			continue;
 		etcd_txn_if_unchanged(txn, folder, f->revision);
 	}
 	etcd_txn_put(txn, ETCD_THEN, f->moved, f->bundle, strlen(f->bundle), 0);
@@ -306,7 +316,7 @@ static void fence_on_counted(const struct etcd_result *result, void *arg)
 		.build = fence_build_leave, .verdict = fence_judge_leave, .done = fence_on_changed};
 	struct migration_fence *f = arg;
 	const struct etcd_reply *reply = result->reply;
-	bool same = reply->n_ops == 2 * ARRAY_SIZE(folders);
+	bool same = reply->n_ops == 2 * count_copied_rows();
 
 	f->call = NULL;
 	for (size_t i = 0; same && i < reply->n_ops; i += 2)
@@ -331,9 +341,11 @@ void migration_fence_leave(
 	f->revision = revision;
 	f->bundle = bundle;
 	f->allowance = allowance;
-	for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
-		CLEANUP(freep) char *folder = xasprintf("%s%s", prefix, folders[i]);
+	for (const struct keys_row *row = keys_rows; row->name; row++) {
+		CLEANUP(freep) char *folder = xasprintf("%s%s", prefix, row->name);
 
+		if (!row_is_copied(row))
+			continue;
 		etcd_txn_count(txn, ETCD_THEN, folder, revision);
 		etcd_txn_count(txn, ETCD_THEN, folder, 0);
 	}

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "etcd/client.h"
 #include "model/keys.h"
 
@@ -70,10 +69,8 @@ static void page_done(struct page *page)
 
 static bool transfer_leaves_out(const struct etcd_kv *kv, size_t prefix_len)
 {
-	const char *path = kv->key + prefix_len;
-
-	return kv->lease || text_starts(path, KEY_ACTIVE) || text_starts(path, KEY_ETCD) ||
-	       text_eq(path, KEY_LEADER) || text_eq(path, KEY_PULSE);
+	return kv->lease ||
+	       keys_has_flag(kv->key + prefix_len, kv->key_len - prefix_len, KEYS_PER_ETCD);
 }
 
 /* The answer lives only during its callback. */

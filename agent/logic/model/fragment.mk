@@ -9,5 +9,5 @@ agent_libagent_a_SOURCES += \
 	%D%/db_table.c %D%/db_table.h \
 	%D%/db_value.c \
 	%D%/deployment.c %D%/deployment.h \
-	%D%/keys.h \
+	%D%/keys.c %D%/keys.def %D%/keys.h \
 	%D%/placeholders.h

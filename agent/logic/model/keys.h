@@ -1,10 +1,13 @@
 /*
  * The names of the keys in etcd, relative to the prefix; docs/reference/keyspace.md describes their values.
- * A name that ends with a slash is a folder. A new name may also belong in the lists of
- * migration/migration_fence.c, migration/transfer.c and copy/other_keys.c.
+ * A name that ends with a slash is a folder. keys.def says how the cache, a migration, a rekey and a
+ * restore treat each record.
  */
 #ifndef MODEL_KEYS_H
 #define MODEL_KEYS_H
+
+#include <stdbool.h>
+#include <stddef.h>
 
 #define KEY_COLLECTIVE "collective"
 #define KEY_MEMBERS    "members/"
@@ -51,5 +54,31 @@
 #define KEY_ETCD_MIGRATION KEY_ETCD "migration"
 #define KEY_ETCD_MOVED	   KEY_ETCD "moved"
 #define KEY_ETCD_ORIGIN	   KEY_ETCD "origin"
+
+enum keys_flag {
+	/* It ends with its member's lease. After a migration the member writes it again. */
+	KEYS_LEASED = 1,
+	/* It is valid only in the etcd that has it, so a migration never copies it. */
+	KEYS_PER_ETCD = 2,
+	/* A member needs it to start, so other keys can't displace it from the cache. */
+	KEYS_REGISTRY = 4,
+	/* The whole value is encrypted, and a rekey encrypts it again. For nodes and groups, attributes.def decides. */
+	KEYS_SEALED = 8,
+	/* Its revision dates a user's last change, for copy/saved_cache.h. A deletion shows only below writes/. */
+	KEYS_EDITED = 16,
+	/* A restore takes it from a snapshot, beside nodes and groups. */
+	KEYS_ACCOUNT = 32,
+};
+
+struct keys_row {
+	const char *name;
+	unsigned flags;
+};
+
+/* The rows of keys.def, followed by one without a name. */
+extern const struct keys_row keys_rows[];
+
+/* True: the key belongs to a row with this flag. The key need not end with a NUL. */
+bool keys_has_flag(const char *key, size_t len, enum keys_flag flag);
 
 #endif

@@ -197,15 +197,16 @@ static void reseal_on_account(const struct store_kv *kv, void *arg)
 	reseal_look_at(r, kv->key, &value);
 }
 
-/* Goes through master keys, user groups and users, which is the order of their keys. True: until the batch was full. */
+/* Goes through the records that are encrypted as a whole, in the order of their keys. True: until the batch was full. */
 static bool reseal_scan_accounts(struct reseal *r)
 {
 	const struct replica *replica = member_replica(r->env->member);
 
 	r->in_accounts = true;
-	replica_each_below(replica, KEY_MASTERKEYS, reseal_on_account, r);
-	replica_each_below(replica, KEY_USERGROUPS, reseal_on_account, r);
-	replica_each_below(replica, KEY_USERS, reseal_on_account, r);
+	for (const struct keys_row *row = keys_rows; row->name; row++) {
+		if (row->flags & KEYS_SEALED)
+			replica_each_below(replica, row->name, reseal_on_account, r);
+	}
 	return r->n == r->limit;
 }
 

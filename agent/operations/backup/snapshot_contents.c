@@ -135,8 +135,7 @@ struct loading {
 static int loading_take(
 	struct snapshot_contents *c, const struct store_kv *kv, bool deleted, struct err *err)
 {
-	bool account = text_starts(kv->key, KEY_USERS) || text_starts(kv->key, KEY_USERGROUPS) ||
-		       text_eq(kv->key, KEY_UUID);
+	bool account = keys_has_flag(kv->key, kv->key_len, KEYS_ACCOUNT);
 	bool ours = db_is_ours(kv->key, kv->key_len);
 
 	if (ours && deleted)

@@ -44,22 +44,6 @@ void other_keys_free(struct other_keys *others)
 	free(others);
 }
 
-static bool other_keys_in_registry(const char *key, size_t len)
-{
-	/* those with a slash at the end are folders */
-	static const char *const names[] = {KEY_MEMBERS, KEY_ACTIVE, KEY_REKEY, KEY_ETCD,
-		KEY_LEADER, KEY_COLLECTIVE, KEY_PULSE};
-
-	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-		size_t n = strlen(names[i]);
-
-		if (len >= n && memcmp(key, names[i], n) == 0 &&
-			(len == n || names[i][n - 1] == '/'))
-			return true;
-	}
-	return false;
-}
-
 static int other_keys_compare(const struct other *other, const char *key, size_t len)
 {
 	int order = memcmp(other->kv.key, key, MIN(other->kv.key_len, len));
@@ -130,8 +114,8 @@ bool other_keys_put(struct other_keys *others, const struct store_kv *kv)
 {
 	bool there;
 	size_t place = other_keys_find(others, kv->key, kv->key_len, &there);
-	struct share *share =
-		other_keys_in_registry(kv->key, kv->key_len) ? &others->registry : &others->rest;
+	struct share *share = keys_has_flag(kv->key, kv->key_len, KEYS_REGISTRY) ? &others->registry
+										 : &others->rest;
 
 	if (there)
 		other_keys_take_out(others, place);

@@ -2,7 +2,7 @@
  * struct other_keys: the keys below the prefix that belong neither to nodes nor to groups (the member registry, the
  * pulse, history, keys of other programs), unparsed and sorted by their bytes.
  *
- * The registry (members/, active/, rekey/, etcd/ and a few single keys) and the rest have separate limits, so that keys of
+ * The registry (KEYS_REGISTRY in model/keys.def) and the rest have separate limits, so that keys of
  * other programs can neither fill the memory nor displace the registry. A key past the limit is not kept.
  */
 #ifndef COPY_OTHER_KEYS_H

@@ -16,22 +16,9 @@
 
 #define SAVED "saved-"
 
-static bool key_starts(const struct store_kv *kv, const char *prefix)
-{
-	return kv->key_len >= strlen(prefix) && memcmp(kv->key, prefix, strlen(prefix)) == 0;
-}
-
 static bool key_is(const struct store_kv *kv, const char *name)
 {
-	return kv->key_len == strlen(name) && key_starts(kv, name);
-}
-
-/* A deletion leaves its trace below writes/. */
-static bool is_change(const struct store_kv *kv)
-{
-	return key_starts(kv, KEY_NODES) || key_starts(kv, KEY_GROUPS) ||
-	       key_starts(kv, KEY_USERS) || key_starts(kv, KEY_USERGROUPS) ||
-	       key_starts(kv, KEY_WRITES);
+	return kv->key_len == strlen(name) && memcmp(kv->key, name, kv->key_len) == 0;
 }
 
 static uint64_t hash_of(const struct store_kv *kv)
@@ -59,7 +46,7 @@ void last_change_add(struct last_change *last, const struct store_kv *kv)
 
 	if (epoch)
 		last->migrated = epoch;
-	if (kv->mod_revision < last->revision || !is_change(kv))
+	if (kv->mod_revision < last->revision || !keys_has_flag(kv->key, kv->key_len, KEYS_EDITED))
 		return;
 	if (kv->mod_revision > last->revision)
 		last->n = 0;

@@ -9,6 +9,8 @@ import ssl
 import urllib.error
 import urllib.request
 
+WRITTEN = set()  # the keys that tests have put
+
 
 def b64(data):
     if isinstance(data, str):
@@ -110,6 +112,7 @@ class EtcdClient:
         return int(self.call("/v3/kv/range", {"key": b64("\0")})["header"]["revision"])
 
     def put(self, key, value, lease=0):
+        WRITTEN.add(unb64(b64(key)))
         body = {"key": b64(key), "value": b64(value)}
         if lease:
             body["lease"] = str(lease)
@@ -117,6 +120,7 @@ class EtcdClient:
 
     def put_all(self, pairs, step=120):
         """Many (key, value), some in each transaction; the last revision."""
+        WRITTEN.update(key for key, _ in pairs)
         for at in range(0, len(pairs), step):
             puts = [{"request_put": {"key": b64(key), "value": b64(value)}}
                     for key, value in pairs[at:at + step]]

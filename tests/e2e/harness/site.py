@@ -15,7 +15,7 @@ import shutil
 import tempfile
 import time
 
-from . import detached
+from . import detached, keyspace
 from .agent import SANITIZER_REPORT
 from .confluents import followers
 from .following import DEADLINE
@@ -369,6 +369,7 @@ class Site:
             found = self.confluents.stop() if self.confluents else []
             if self.wire:
                 self.wire.heal()
+            found += keyspace.complaints(self.cluster)
             found += self.end_agents() + self.hosting.stop(self) + self.complaints()
             for agent in self.agents:
                 if agent.running:
