@@ -14,6 +14,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/frame/client.h"
+#include "wire/envelope.h"
 
 json *command_request(const char *operation)
 {
@@ -440,8 +441,6 @@ void write_ago(struct output *w, const char *key, double value, const char *labe
 
 const char *client_remedy(const char *text)
 {
-	static const char restart[] =
-		" (the running collectived is older than this command: restart collectived)";
 	static const struct {
 		const char *text, *remedy;
 	} remedies[] = {
@@ -451,12 +450,7 @@ const char *client_remedy(const char *text)
 			" (the group in api.read_group may only read)"},
 		{"Collective does not have quorum", " (a majority of etcd's voters is unreachable: "
 						    "collective status shows which are down)"},
-		{"'console_log' is not an operation of the collective", restart},
-		{"'drain_stop' is not an operation of the collective", restart},
-		{"'undrain_stop' is not an operation of the collective", restart},
-		{"'rebalance_range' is not an operation of the collective", restart},
-		{"'assign_range' is not an operation of the collective", restart},
-		{"'assign' is not an operation of the collective",
+		{"'assign' " ENVELOPE_NO_OPERATION,
 			" (the running collectived is older than this command: restart "
 			"collectived, or use collective claim)"},
 	};
@@ -464,5 +458,7 @@ const char *client_remedy(const char *text)
 	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)
 		if (text_eq(text, remedies[i].text))
 			return remedies[i].remedy;
+	if (text && strstr(text, ENVELOPE_NO_OPERATION))
+		return " (the running collectived is older than this command: restart collectived)";
 	return "";
 }

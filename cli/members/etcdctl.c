@@ -23,6 +23,7 @@
 #include "base/text.h"
 #include "cli/enable/hardware_server.h"
 #include "core/etcd_version.h"
+#include "wire/envelope.h"
 
 #define ASK_TIMEOUT   (5 * USEC_PER_SEC)
 #define ENDPOINTS_MAX ((size_t)64 << 10) /* bytes */
@@ -51,7 +52,7 @@ static int etcdctl_access(const struct call *call, json **ret, struct err *err)
 	rc = client_ask(call->socket, command_request("etcd_access"), ASK_TIMEOUT, ret, &asked);
 	if (rc == -EACCES || rc == -EPERM)
 		return err_set(err, rc, "%s", asked.text);
-	if (rc == 0 && !strstr(answer_text(*ret, "error"), "is not an operation"))
+	if (rc == 0 && !strstr(answer_text(*ret, "error"), ENVELOPE_NO_OPERATION))
 		return 0;
 	if (rc == 0)
 		err_set(&asked, 0,

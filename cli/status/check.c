@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/wrap.h"
+#include "wire/envelope.h"
 
 #define TIMEOUT	    (8 * USEC_PER_SEC)
 #define TIMEOUT_MIN (5 * USEC_PER_SEC)
@@ -122,7 +123,7 @@ static int check_ask(struct call *call, int64_t seconds, json **ret, struct err 
 	if (rc < 0)
 		return rc;
 	error = json_text(json_at(*ret, "error"));
-	if (error && strstr(error, "is not an operation"))
+	if (error && strstr(error, ENVELOPE_NO_OPERATION))
 		return err_set(err, -EOPNOTSUPP,
 			"the running collectived is too old for collective check: upgrade it, and "
 			"run systemctl restart collectived");

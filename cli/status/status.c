@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "cli/status/status_screen.h"
 #include "findings/findings.h"
+#include "wire/envelope.h"
 
 /* The agent answers from memory. */
 #define STATUS_TIMEOUT (5 * USEC_PER_SEC)
@@ -24,11 +25,10 @@
 /* What the note on cached data takes on a screen of 80 columns. */
 #define STALE_LINES 2
 /* How older agents refuse an operation that they lack. */
-#define NO_OPERATION "is not an operation of the collective"
 
 static bool status_is_unsupported(const json *answer)
 {
-	return strstr(answer_text(answer, "error"), NO_OPERATION);
+	return strstr(answer_text(answer, "error"), ENVELOPE_NO_OPERATION);
 }
 
 /* As command_answer(), but an error in the answer is -EREMOTEIO. instead: a command that older agents have. */

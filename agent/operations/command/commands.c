@@ -23,6 +23,7 @@
 #include "member/member.h"
 #include "member/registry.h"
 #include "record/orders.h"
+#include "wire/envelope.h"
 #include "write/writer.h"
 
 struct commands {
@@ -581,7 +582,7 @@ static void on_collective(
 
 	cmd->message = message;
 	if (!o) {
-		command_failf(cmd, "'%s' is not an operation of the collective",
+		command_failf(cmd, "'%s' " ENVELOPE_NO_OPERATION,
 			text_printable(operation, strlen(operation), shown));
 	} else if (json_bool_or(message, "if_needed", false, &cmd->if_needed, &err) < 0) {
 		command_fail(cmd, err.text);
