@@ -132,28 +132,73 @@ struct agent {
  * names. Tools on this server reach the agents of the other members through sockets (remote/sockets.h).
  */
 
+static int agent_serve_agent(struct agent *agent, const struct service_request *r, struct err *err)
+{
+	return proxies_accept(agent->proxies, r->stream, r->member, r->subject, err);
+}
+
+static int agent_serve_cluster(
+	struct agent *agent, const struct service_request *r, struct err *err)
+{
+	peering_need(agent->peering);
+	return peers_accept(agent->parts.peers, r->stream, r->member, r->subject, err);
+}
+
+static int agent_serve_ready(struct agent *agent, const struct service_request *r, struct err *err)
+{
+	return readiness_accept(&agent->rt, &agent->parts, agent->status, r->stream, err);
+}
+
+static int agent_serve_findings(
+	struct agent *agent, const struct service_request *r, struct err *err)
+{
+	return roll_call_accept(&agent->command_env, r->stream, r->subject, err);
+}
+
+static int agent_serve_check(struct agent *agent, const struct service_request *r, struct err *err)
+{
+	return check_accept(agent->check, r->stream, r->subject, err);
+}
+
+/* Each row has one of the two functions. The channel itself serves SERVICE_FORWARD. */
+static const struct service {
+	const char *name;
+	int (*by_agent)(struct agent *agent, const struct service_request *r, struct err *err);
+	int (*by_wing)(struct wing *wing, const struct service_request *r, struct err *err);
+} services[] = {
+	{SERVICE_AGENT, .by_agent = agent_serve_agent},
+	{SERVICE_CLUSTER, .by_agent = agent_serve_cluster},
+	{SERVICE_READY, .by_agent = agent_serve_ready},
+	{SERVICE_FINDINGS, .by_agent = agent_serve_findings},
+	{SERVICE_CHECK, .by_agent = agent_serve_check},
+	{SERVICE_HARDWARE, .by_wing = wing_serve_hardware},
+	{SERVICE_BARRIER, .by_wing = wing_serve_barrier},
+	{SERVICE_PACE, .by_wing = wing_serve_pace},
+	{SERVICE_CONSOLE_LOG, .by_wing = wing_serve_console_log},
+	{SERVICE_FAILSAFE, .by_wing = wing_serve_failsafe},
+	{SERVICE_CONFLUENT, .by_wing = wing_serve_confluent},
+};
+
 static int agent_on_channel_stream(struct link_stream *stream, const char *member,
 	const json *subject, struct err *err, void *arg)
 {
 	struct agent *agent = arg;
-	const char *service;
-	int rc = json_str(subject, "service", &service, err);
+	const struct service_request request = {stream, member, subject};
+	char shown[TEXT_PRINTABLE_MAX];
+	const char *name;
+	int rc = json_str(subject, "service", &name, err);
 
 	if (rc < 0)
 		return rc;
-	if (text_eq(service, SERVICE_AGENT))
-		return proxies_accept(agent->proxies, stream, member, subject, err);
-	if (text_eq(service, SERVICE_CLUSTER)) {
-		peering_need(agent->peering);
-		return peers_accept(agent->parts.peers, stream, member, subject, err);
+	for (const struct service *s = services; s < services + ARRAY_SIZE(services); s++) {
+		if (!text_eq(name, s->name))
+			continue;
+		if (s->by_wing)
+			return s->by_wing(agent->wing, &request, err);
+		return s->by_agent(agent, &request, err);
 	}
-	if (text_eq(service, SERVICE_READY))
-		return readiness_accept(&agent->rt, &agent->parts, agent->status, stream, err);
-	if (text_eq(service, SERVICE_FINDINGS))
-		return roll_call_accept(&agent->command_env, stream, subject, err);
-	if (text_eq(service, SERVICE_CHECK))
-		return check_accept(agent->check, stream, subject, err);
-	return wing_accept(agent->wing, service, stream, member, subject, err);
+	return err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'", PACKAGE_VERSION,
+		text_printable(name, strlen(name), shown));
 }
 
 /* ---- requests to other members ---- */

@@ -157,11 +157,18 @@ static const char *path_below(const char *path, const char *prefix)
 	return name ? strchr(name, '/') : NULL;
 }
 
-bool api_hardware_is_possible_here(const char *operation, const char *path)
+/* Returns what follows the node or the noderange; NULL: the path has neither. */
+static const char *path_below_nodes(const char *path)
 {
 	const char *of_range = path_below(path, "/noderange/");
 	const char *of_node = path_below(of_range ? of_range : path, "/nodes/");
-	const char *rest = of_node ? of_node : of_range;
+
+	return of_node ? of_node : of_range;
+}
+
+bool api_hardware_is_possible_here(const char *operation, const char *path)
+{
+	const char *rest = path_below_nodes(path);
 
 	if (!rest || (!text_eq(operation, "retrieve") && !text_eq(operation, "update")))
 		return false;
@@ -417,6 +424,38 @@ void api_hardware_parts_free(struct api_hardware_part *parts, size_t n)
 }
 
 /* ---- choosing the member ---- */
+
+/* The paths below a node that the node's manager need not serve, if confluent follows. */
+static const struct {
+	const char *path;
+	bool local; /* the member that is asked serves it; otherwise hardware_member_for() chooses */
+} managerless[] = {
+	{"/deployment", true},
+	{"/layout", true},
+	{"/power/inlets", false},
+	{"/power/reseat", false},
+	{"/shell", false},
+};
+
+bool api_hardware_needs_no_manager(const char *path)
+{
+	const char *rest = path_below_nodes(path);
+
+	for (size_t i = 0; rest && i < ARRAY_SIZE(managerless); i++) {
+		if (text_starts(rest, managerless[i].path))
+			return true;
+	}
+	return false;
+}
+
+static bool hardware_is_local(const struct resource_request *request)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(managerless); i++) {
+		if (text_eq(request->parts[2], managerless[i].path + 1))
+			return managerless[i].local;
+	}
+	return false;
+}
 
 static bool hardware_is_listing(const struct resource_request *request)
 {
@@ -684,6 +723,5 @@ void resource_hardware(struct resource_request *request)
 	else if (bitset_count(&nodes) == 0)
 		resource_done(request);
 	else
-		hardware_hand_over(request, db, &nodes,
-			follows && (deploys || text_eq(request->parts[2], "layout")));
+		hardware_hand_over(request, db, &nodes, follows && hardware_is_local(request));
 }

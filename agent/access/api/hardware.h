@@ -56,6 +56,8 @@ struct api_hardware {
 void api_hardware_parts_free(struct api_hardware_part *parts, size_t n);
 /* True: the path is about power, boot device or sensors of nodes, which is what `collective on --here` drives. */
 bool api_hardware_is_possible_here(const char *operation, const char *path);
+/* True: a request with this path may be sent to a member that does not manage its nodes. */
+bool api_hardware_needs_no_manager(const char *path);
 /* For a change of attributes: remembers whether the client orders a deployment with it. */
 void api_hardware_note_change(struct api_request *req, const json *parameters);
 

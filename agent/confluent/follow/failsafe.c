@@ -1,10 +1,9 @@
 #include "config.h"
 #include "follow/failsafe.h"
 
-#include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "channel/channel.h"
+#include "channel/fanout.h"
 #include "channel/subject.h"
 #include "core/roster.h"
 #include "identity/identity.h"
@@ -12,97 +11,64 @@
 #include "member/last_known.h"
 #include "member/member.h"
 #include "record/history.h"
-#include "record/records.h"
 
 struct failsafe {
 	const struct runtime *rt;
 	struct member *member;
 	struct channel *channel;
-	struct list questions; /* of the present round */
+	struct fanout *round; /* NULL: none is under way */
+	int64_t revision;
+	unsigned eligible; /* this member counts too */
 	usec_t asked_at, shared_at;
 };
 
-struct question {
-	struct list link;
-	struct failsafe *failsafe;
-	struct link_stream *stream;
-};
-
-static void question_free(struct question *q)
+static void failsafe_on_answer(int rc, const char *why, const struct buf *answer UNUSED, void *arg)
 {
-	list_del(&q->link);
-	free(q);
+	fanout_end(arg, rc, why);
 }
 
-static void question_on_answer(
-	int rc, const char *why UNUSED, const struct buf *answer UNUSED, void *arg)
+static void failsafe_ask(const struct roster_member *member, void *arg)
 {
-	struct question *q = arg;
-	struct failsafe *failsafe = q->failsafe;
-
-	question_free(q);
-	if (rc < 0)
-		failsafe->asked_at = 0;
-	if (list_empty(&failsafe->questions))
-		failsafe->shared_at = usec_max(failsafe->shared_at, failsafe->asked_at);
-}
-
-static void question_ask(struct failsafe *failsafe, const char *member, int64_t revision)
-{
+	struct failsafe *failsafe = arg;
 	CLEANUP(json_freep) json *subject = json_new_object();
-	struct question *q = xcalloc(1, sizeof(*q));
-	int rc;
 
-	q->failsafe = failsafe;
-	list_add_tail(&failsafe->questions, &q->link);
+	failsafe->eligible += member->voting;
+	if (!member->voting || text_eq(member->name, member_name(failsafe->member)))
+		return;
 	json_set_str(subject, "service", SERVICE_FAILSAFE);
-	json_set_i64(subject, "revision", revision);
-	rc = channel_ask(&q->stream, failsafe->channel, member, subject, LINK_WINDOW,
-		question_on_answer, q, NULL);
-	if (rc < 0)
-		question_on_answer(rc, "", NULL, q);
+	json_set_i64(subject, "revision", failsafe->revision);
+	fanout_ask(fanout_add(failsafe->round, member->name, NULL), subject, LINK_WINDOW,
+		failsafe_on_answer);
 }
 
-struct round {
-	struct failsafe *failsafe;
-	int64_t revision;
-	unsigned eligible; /* this member counts too */
-};
-
-static void round_add(struct round *round, const char *member)
+static void failsafe_end_round(void *arg)
 {
-	round->eligible++;
-	if (!text_eq(member, member_name(round->failsafe->member)))
-		question_ask(round->failsafe, member, round->revision);
-}
+	struct failsafe *failsafe = arg;
 
-static void round_on_last_known(const struct member_record *record, void *arg)
-{
-	if (!record->nonvoting)
-		round_add(arg, record->name);
+	/* Without any eligible member the registry is not known. */
+	if (failsafe->eligible && !fanout_failure(failsafe->round))
+		failsafe->shared_at = failsafe->asked_at;
+	fanout_free(TAKE(failsafe->round));
 }
 
 void failsafe_poll(struct failsafe *failsafe, int64_t revision, usec_t now)
 {
-	const struct roster *roster = member_roster(failsafe->member);
-	struct round round = {.failsafe = failsafe, .revision = revision};
-
-	if (!list_empty(&failsafe->questions))
+	if (failsafe->round)
 		return;
 	failsafe->asked_at = now;
-	if (roster_complete(roster)) {
-		const struct roster_member *members[ROSTER_MAX];
-		unsigned n = roster_list(roster, ROSTER_VOTING, NULL, members, ROSTER_MAX);
-
-		for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
-			round_add(&round, members[i]->name);
-	} else {
-		last_known_members(member_replica(failsafe->member), failsafe->rt->identity->bundle,
-			NULL, round_on_last_known, &round);
-	}
-	/* Without any such member the registry is not known. */
-	if (round.eligible && list_empty(&failsafe->questions) && failsafe->asked_at)
-		failsafe->shared_at = now;
+	failsafe->revision = revision;
+	failsafe->eligible = 0;
+	failsafe->round = fanout_new(&(struct fanout_config){
+		.loop = failsafe->rt->loop,
+		.channel = failsafe->channel,
+		.done = failsafe_end_round,
+		.arg = failsafe,
+	});
+	last_known_members(
+		failsafe->member, failsafe->rt->identity->bundle, NULL, failsafe_ask, failsafe);
+	/* The only eligible member need not wait for its next poll to see the result. */
+	if (fanout_open(failsafe->round) == 0)
+		failsafe_end_round(failsafe);
 }
 
 usec_t failsafe_shared_at(const struct failsafe *failsafe)
@@ -134,19 +100,13 @@ struct failsafe *failsafe_new(
 	failsafe->rt = rt;
 	failsafe->member = member;
 	failsafe->channel = channel;
-	list_init(&failsafe->questions);
 	return failsafe;
 }
 
 void failsafe_free(struct failsafe *failsafe)
 {
-	struct question *q;
-
 	if (!failsafe)
 		return;
-	while ((q = list_first(&failsafe->questions, struct question, link))) {
-		link_stream_free(q->stream, "the request was cancelled");
-		question_free(q);
-	}
+	fanout_free(failsafe->round);
 	free(failsafe);
 }

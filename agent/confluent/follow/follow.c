@@ -7,6 +7,7 @@
 
 #include "accounts/accounts.h"
 #include "api/database.h"
+#include "api/hardware.h"
 #include "barrier/barrier.h"
 #include "barrier/servers_watch.h"
 #include "base/list.h"
@@ -41,7 +42,6 @@
 #include "noderange/noderange.h"
 #include "record/history.h"
 #include "record/orders.h"
-#include "record/records.h"
 #include "wire/json.h"
 
 #define TICK USEC_PER_SEC
@@ -162,9 +162,7 @@ static usec_t follow_wait(void *self, const char *path)
 	const char *range = text_after(path, "/noderange/"), *one = text_after(path, "/nodes/");
 	const char *text = range ? range : one;
 	CLEANUP(freep) char *part = text ? xstrndup(text, strcspn(text, "/")) : NULL;
-	bool any_member = !text || strstr(text, "/deployment/") || strstr(text, "/layout") ||
-			  strstr(text, "/power/inlets") || strstr(text, "/power/reseat") ||
-			  strstr(text, "/shell/") ||
+	bool any_member = !text || api_hardware_needs_no_manager(path) ||
 			  (database->alone && database->alone(database->arg));
 	struct noderange_names names;
 	struct api_age age;
@@ -604,27 +602,18 @@ static void follow_on_key_chosen(bool replaced, void *arg)
 
 /* ---- work ---- */
 
-static void follow_on_last_known(const struct member_record *record, void *arg)
+static void follow_on_last_known(const struct roster_member *member, void *arg)
 {
-	json_set(arg, record->name, json_new_object());
+	json_set(arg, member->name, json_new_object());
 }
 
 /* For view_source.members. Confluent stops following for good if its leader is the only member that is left. */
 static json *follow_list_members(const struct follow *f)
 {
-	const struct roster *roster = member_roster(f->config.member);
 	json *names = json_new_object();
 
-	if (roster_complete(roster)) {
-		const struct roster_member *members[ROSTER_MAX];
-		unsigned n = roster_list(roster, 0, NULL, members, ROSTER_MAX);
-
-		for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
-			json_set(names, members[i]->name, json_new_object());
-	} else {
-		last_known_members(member_replica(f->config.member), f->config.rt->identity->bundle,
-			NULL, follow_on_last_known, names);
-	}
+	last_known_members(f->config.member, f->config.rt->identity->bundle, NULL,
+		follow_on_last_known, names);
 	if (!json_get(names, f->supply.member))
 		json_set(names, f->supply.member, json_new_object());
 	return names;
@@ -643,9 +632,6 @@ static void follow_send_view(struct follow *f, const struct db *db, usec_t until
 		.dropped = f->facts.duty == PERMIT_REMOVED,
 	};
 
-	f->sent = false;
-	if (stream_queued(f->link) > CONGESTED)
-		return;
 	view_update(f->view, &source);
 	while (!(f->sent = view_send(f->view, &source)) && loop_now(f->supply.loop) < until)
 		;
@@ -685,7 +671,9 @@ static void follow_supply_view(struct follow *f, usec_t now)
 		f->sent = true;
 		return;
 	}
-	follow_send_view(f, db, now + SLICE);
+	f->sent = false;
+	if (stream_queued(f->link) <= CONGESTED)
+		follow_send_view(f, db, now + SLICE);
 	if (f->sent)
 		f->facts.sent = f->facts.cached;
 }

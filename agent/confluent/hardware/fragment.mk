@@ -6,6 +6,7 @@ agent_libagent_a_SOURCES += \
 	%D%/feed_nodes.c %D%/feed_nodes.h \
 	%D%/feed_values.c %D%/feed_values.h \
 	%D%/files.c %D%/files.h \
+	%D%/followers.c %D%/followers.h \
 	%D%/hardware.c %D%/hardware.h \
 	%D%/lines.c %D%/lines.h \
 	%D%/outage_watch.c %D%/outage_watch.h \

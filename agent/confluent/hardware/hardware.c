@@ -2,7 +2,6 @@
 #include "hardware/hardware.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "api/database.h"
 #include "base/mem.h"
@@ -12,6 +11,7 @@
 #include "core/roster.h"
 #include "guard/client.h"
 #include "hardware/feed.h"
+#include "hardware/followers.h"
 #include "hardware/outage_watch.h"
 #include "hardware/outcome_watch.h"
 #include "hardware/relay.h"
@@ -36,6 +36,7 @@ struct hardware {
 	struct supply supply;
 	struct outage_watch *outage;
 	struct outcome_watch *outcomes;
+	struct followers followers;
 	/* Deriving the keys takes four times as long as opening a secret, so they are kept for a turn of the loop. */
 	struct keyset *keys;
 	struct loop_defer *drop_keys;
@@ -81,15 +82,15 @@ static bool hardware_on_is_active(const char *name, void *arg)
 	return member_quorum(self) && member && member->is_active;
 }
 
-/* Only such a member shares "site" (status/share.h). Parsing the value for each node of a request would take too long. */
 static bool hardware_on_is_followed(const char *name, void *arg)
 {
-	static const char field[] = "\"site\":";
-	const struct hardware *hardware = arg;
-	CLEANUP(freep) char *key = xasprintf(KEY_STATUS "%s", name);
-	const struct store_kv *kv = replica_get(member_replica(hardware->config.member), key);
+	struct hardware *hardware = arg;
+	const struct replica *replica = member_replica(hardware->config.member);
+	CLEANUP(freep) char *status = xasprintf(KEY_STATUS "%s", name);
+	CLEANUP(freep) char *master_key = xasprintf(KEY_MASTERKEYS "%s", name);
 
-	return kv && kv->value_len && memmem(kv->value, kv->value_len, field, strlen(field));
+	return followers_include(&hardware->followers, replica_get(replica, status),
+		replica_get(replica, master_key));
 }
 
 static bool hardware_has_console(const struct hardware *hardware, const char *node)
@@ -474,6 +475,7 @@ void hardware_free(struct hardware *hardware)
 	program_free(hardware->program);
 	outage_watch_free(hardware->outage);
 	outcome_watch_free(hardware->outcomes);
+	followers_done(&hardware->followers);
 	loop_defer_free(hardware->drop_keys);
 	keyset_free(hardware->keys);
 	free(hardware);

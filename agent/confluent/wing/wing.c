@@ -2,7 +2,6 @@
 #include "wing/wing.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "apikey/apikey.h"
 #include "barrier/barrier.h"
@@ -10,10 +9,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/enabled.h"
-#include "channel/link.h"
 #include "channel/subject.h"
 #include "conf/conf.h"
 #include "consolelog/log_feed.h"
+#include "core/features.h"
 #include "core/roster.h"
 #include "database/database.h"
 #include "follow/failsafe.h"
@@ -57,9 +56,8 @@ static unsigned wing_list(const struct wing *wing, unsigned filter, const char *
 	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
 		const struct roster_member *m = members[i];
 
-		/* No confluent follows these releases, so it does not matter if they can't be reached. */
-		if (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.") ||
-			text_eq(m->name, member_name(self)))
+		/* If no confluent can follow a member, it does not matter that it can't be reached. */
+		if (!member_can(m, FEATURE_FOLLOWING) || text_eq(m->name, member_name(self)))
 			continue;
 		if (m->is_active || (wing->follow && follow_may_still_serve(wing->follow, m)))
 			ret[n++] = m->name;
@@ -237,35 +235,42 @@ static void wing_update_fed(const struct wing *wing)
 
 /* ---- connections ---- */
 
-int wing_accept(struct wing *wing, const char *service, struct link_stream *stream,
-	const char *member, const json *subject, struct err *err)
+int wing_serve_hardware(struct wing *wing, const struct service_request *r, struct err *err)
 {
-	const struct wing_config *config = &wing->config;
-	char shown[TEXT_PRINTABLE_MAX];
+	return hardware_open(wing->hardware, r->stream, r->member, r->subject, err);
+}
 
-	if (text_eq(service, SERVICE_HARDWARE))
-		return hardware_open(wing->hardware, stream, member, subject, err);
-	if (text_eq(service, SERVICE_BARRIER) && json_get(subject, "poll") && wing->polls)
-		return barrier_accept(wing->polls, stream, subject, err);
-	if (text_eq(service, SERVICE_BARRIER))
-		return barrier_accept(wing->barrier, stream, subject, err);
-	if (text_eq(service, SERVICE_PACE))
-		return barrier_accept(wing->pace, stream, subject, err);
-	if (text_eq(service, SERVICE_CONSOLE_LOG))
-		return log_feed_accept(&wing->console_logs, config->rt, stream, subject, err);
-	if (text_eq(service, SERVICE_FAILSAFE))
-		return failsafe_accept(
-			config->member, config->history, stream, member, subject, err);
-	if (text_eq(service, SERVICE_CONFLUENT)) {
-		if (wing->pipes)
-			return pipes_accept(wing->pipes, stream, err);
-		return err_set(err, -EOPNOTSUPP,
-			"the confluent of %s does not follow its agent; run collective hardware "
-			"enable there",
-			member_name(config->member));
-	}
-	return err_set(err, -EOPNOTSUPP, "collectived %s " LINK_NO_SERVICE " '%s'", PACKAGE_VERSION,
-		text_printable(service, strlen(service), shown));
+int wing_serve_barrier(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	const bool poll = json_get(r->subject, "poll") && wing->polls;
+
+	return barrier_accept(poll ? wing->polls : wing->barrier, r->stream, r->subject, err);
+}
+
+int wing_serve_pace(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	return barrier_accept(wing->pace, r->stream, r->subject, err);
+}
+
+int wing_serve_console_log(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	return log_feed_accept(&wing->console_logs, wing->config.rt, r->stream, r->subject, err);
+}
+
+int wing_serve_failsafe(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	return failsafe_accept(
+		wing->config.member, wing->config.history, r->stream, r->member, r->subject, err);
+}
+
+int wing_serve_confluent(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	if (wing->pipes)
+		return pipes_accept(wing->pipes, r->stream, err);
+	return err_set(err, -EOPNOTSUPP,
+		"the confluent of %s does not follow its agent; run collective hardware enable "
+		"there",
+		member_name(wing->config.member));
 }
 
 static const char *wing_write_obstacle(void *arg)

@@ -20,9 +20,9 @@ struct guard_client;
 struct hardware;
 struct history;
 struct keyring;
-struct link_stream;
 struct member;
 struct orders;
+struct service_request;
 struct wing;
 
 /* All must outlive the wing. */
@@ -57,9 +57,13 @@ void wing_member_changed(struct wing *wing);
 /* For database_config.caught_up. */
 bool wing_confluents_caught_up(struct wing *wing, int64_t revision);
 
-/* Takes a stream that another member has opened; as channel_ops.open. -EOPNOTSUPP for a service that it does not know. */
-int wing_accept(struct wing *wing, const char *service, struct link_stream *stream,
-	const char *member, const json *subject, struct err *err) MUST_CHECK;
+/* The wing's services of the channel; as channel_ops.open. */
+int wing_serve_hardware(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_barrier(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_pace(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_console_log(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_failsafe(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_confluent(struct wing *wing, const struct service_request *r, struct err *err);
 /* These take connections to member.port, if confluent follows: of a node, and of confluent or a remote command. */
 void wing_take_node(int fd, void *arg);
 void wing_take_confluent(int fd, bool remote, void *arg);

@@ -9,10 +9,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "channel/fanout.h"
 #include "cluster/local.h"
 #include "cluster/next_bundle.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
+#include "core/features.h"
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
@@ -51,7 +53,7 @@ struct migrator {
 	struct worker_job *job; /* reads the configuration */
 	struct conf *conf;	/* read anew */
 	struct bundle *next;
-	struct migration_reach *reach;
+	struct fanout *reach;
 	struct migration *migration;
 	bool announced;	  /* its key was here */
 	unsigned epoch;	  /* it has moved: the membership starts again with this one */
@@ -76,7 +78,7 @@ static void migration_list_old(const struct local_env *env, char *ret, size_t si
 
 	*ret = '\0';
 	for (unsigned i = 0; i < n && len < size; i++) {
-		if (text_starts(members[i]->version, "0.1."))
+		if (!member_can(members[i], FEATURE_BUILT_IN_ETCD))
 			len += (size_t)snprintf(
 				ret + len, size - len, "%s%s", len ? ", " : "", members[i]->name);
 	}
@@ -150,94 +152,50 @@ static int MUST_CHECK migration_check_conf(
 
 /* ---- whether the members reach the new etcd ---- */
 
-/*
- * struct migration_reach: asks the active members whether they reach the etcd that this server has started, before the
- * collective moves there. A firewall that nobody has changed yet would cut them off.
- */
-
-struct question {
-	struct migration_reach *reach;
-	struct peers_call *call;
-	char name[NAME_MAX_LEN + 1];
-};
-
-struct migration_reach {
-	const struct local_env *env;
-	struct question *questions;
-	size_t n, left;
-	struct err why; /* the first failure */
-	struct loop_defer *end;
-};
-
-static void migration_reach_fail(
-	const struct question *question, int rc, int connect_rc, const char *why)
+static void migrator_on_reach(int rc, int connect_rc, const char *why, void *arg)
 {
-	struct migration_reach *r = question->reach;
-	int port = r->env->rt->conf->etcd.client_port;
-	const char *own = r->env->rt->identity->name;
+	struct fanout_question *q = arg;
+	const struct migrator *m = q->arg;
+	const struct runtime *rt = m->env->rt;
+	const int port = rt->conf->etcd.client_port;
+	struct err err = {""};
 
 	if (rc == -EREMOTEIO)
-		reach_report(r->env->rt->conf, question->name, own, true, port, connect_rc, why,
-			ERR_TEXT_MAX, &r->why);
-	else
-		err_set(&r->why, rc,
+		reach_report(rt->conf, q->member, rt->identity->name, true, port, connect_rc, why,
+			ERR_TEXT_MAX, &err);
+	else if (rc < 0)
+		err_set(&err, rc,
 			"cannot ask %s whether it can reach the required port %d/tcp on %s: %s",
-			question->name, port, own, why);
+			q->member, port, rt->identity->name, why);
+	fanout_end(q, rc, err.text);
 }
 
-static void migration_reach_on_answer(int rc, int connect_rc, const char *why, void *arg)
+static void migrator_cancel_reach(struct fanout_question *q)
 {
-	struct question *question = arg;
-	struct migration_reach *r = question->reach;
-
-	question->call = NULL;
-	if (rc < 0 && !*r->why.text)
-		migration_reach_fail(question, rc, connect_rc, why);
-	if (--r->left == 0)
-		loop_defer_schedule(r->end);
+	peers_cancel(q->call);
 }
 
-/* done is called once, from the loop; free it then. `why` is set if a member does not reach it, or can't be asked. */
-static struct migration_reach *migration_reach_new(
-	const struct local_env *env, struct peering *peering, void (*done)(void *arg), void *arg)
+/* Asks the active members whether they reach the etcd that this server has started, before the collective moves there. A
+ * firewall that nobody has changed yet would cut them off. */
+static void migrator_ask_reach(struct migrator *m, loop_fn *done)
 {
-	struct migration_reach *r = xcalloc(1, sizeof(*r));
+	const struct runtime *rt = m->env->rt;
 	const struct roster_member *members[ROSTER_MAX];
-	unsigned n = MIN(
-		roster_list(member_roster(env->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX),
-		ROSTER_MAX);
+	unsigned n = roster_list(
+		member_roster(m->env->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
 
-	r->env = env;
-	r->end = loop_defer_new(env->rt->loop, done, arg);
-	r->questions = xcalloc(n + 1, sizeof(*r->questions));
-	peering_need(peering);
-	for (unsigned i = 0; i < n; i++) {
-		struct question *question = &r->questions[r->n];
+	m->reach = fanout_new(&(struct fanout_config){
+		.loop = rt->loop, .cancel = migrator_cancel_reach, .done = done, .arg = m});
+	peering_need(m->peering);
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		struct fanout_question *q;
 
-		if (text_eq(members[i]->name, env->rt->identity->name))
+		if (text_eq(members[i]->name, rt->identity->name))
 			continue;
-		r->n++;
-		question->reach = r;
-		memcpy(question->name, members[i]->name, sizeof(question->name));
-		question->call = peers_ask_reach(*env->peers, question->name, env->rt->address,
-			env->rt->conf->etcd.client_port, migration_reach_on_answer, question);
+		q = fanout_add(m->reach, members[i]->name, m);
+		q->call = peers_ask_reach(*m->env->peers, q->member, rt->address,
+			rt->conf->etcd.client_port, migrator_on_reach, q);
 	}
-	r->left = r->n;
-	if (!r->n)
-		loop_defer_schedule(r->end);
-	return r;
-}
-
-/* NULL is fine. */
-static void migration_reach_free(struct migration_reach *r)
-{
-	if (!r)
-		return;
-	for (size_t i = 0; i < r->n; i++)
-		peers_cancel(r->questions[i].call);
-	loop_defer_free(r->end);
-	free(r->questions);
-	free(r);
 }
 
 /* ---- the order ---- */
@@ -253,7 +211,7 @@ static void migrator_end(struct migrator *m, int rc, const char *why)
 	struct err text = {""};
 
 	err_set(&text, rc, "%s", why);
-	migration_reach_free(TAKE(m->reach));
+	fanout_free(TAKE(m->reach));
 	migration_free(TAKE(m->migration));
 	bundle_free(TAKE(m->next));
 	conf_free(TAKE(m->conf));
@@ -326,12 +284,13 @@ static void migrator_run(struct migrator *m)
 static void migrator_on_reached(void *arg)
 {
 	struct migrator *m = arg;
+	const struct fanout_question *failure = fanout_failure(m->reach);
 
-	if (*m->reach->why.text) {
-		migrator_end(m, -EHOSTUNREACH, m->reach->why.text);
+	if (failure) {
+		migrator_end(m, -EHOSTUNREACH, failure->error.text);
 		return;
 	}
-	migration_reach_free(TAKE(m->reach));
+	fanout_free(TAKE(m->reach));
 	migrator_run(m);
 }
 
@@ -345,7 +304,7 @@ static void migrator_on_started(int rc, const char *why, void *arg)
 	if (rc < 0)
 		migrator_end(m, rc, why);
 	else
-		m->reach = migration_reach_new(m->env, m->peering, migrator_on_reached, m);
+		migrator_ask_reach(m, migrator_on_reached);
 }
 
 static int migrator_begin_own(struct migrator *m, struct err *err)
@@ -676,7 +635,7 @@ void migrator_free(struct migrator *m)
 {
 	if (!m)
 		return;
-	migration_reach_free(m->reach);
+	fanout_free(m->reach);
 	migration_free(m->migration);
 	bundle_free(m->next);
 	conf_free(m->conf);

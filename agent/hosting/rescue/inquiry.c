@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "channel/fanout.h"
 #include "conf/conf.h"
 #include "etcd/cluster.h"
 #include "identity/identity.h"
@@ -16,51 +17,60 @@
 
 #define STATUS_TIMEOUT (2 * USEC_PER_SEC)
 
-/* The requests to one member. */
-struct question {
+struct respondent {
 	struct inquiry *inquiry;
 	struct survivor *of;
 	const struct etcd_record_member *etcd; /* NULL: it is no member of etcd */
-	struct peers_call *call;
-	struct etcd_cluster_call *status;
 };
 
 struct inquiry {
 	struct inquiry_config config;
 	struct etcd_members_record members;
-	struct worker_job *job;
+	struct fanout *fanout;
 	struct source *sources;
 	size_t n_sources;
 	struct survey survey;
-	struct question *questions; /* parallel to survey.at */
-	size_t left;
+	struct respondent *respondents; /* parallel to survey.at */
 };
 
-static void inquiry_answered(struct inquiry *s)
+static void inquiry_on_done(void *arg)
 {
-	if (--s->left == 0)
-		s->config.done(0, "", s->config.arg);
+	const struct inquiry *s = arg;
+
+	s->config.done(0, "", s->config.arg);
+}
+
+static void inquiry_on_cancel(struct fanout_question *q)
+{
+	const struct respondent *r = q->arg;
+
+	if (r == r->inquiry->respondents)
+		worker_forget(q->call);
+	else if (r->of->answers)
+		etcd_cluster_cancel(q->call);
+	else
+		peers_cancel(q->call);
 }
 
 static void inquiry_on_status(const struct etcd_cluster_result *result, void *arg)
 {
-	struct question *q = arg;
+	struct fanout_question *q = arg;
+	const struct respondent *r = q->arg;
 
-	q->status = NULL;
-	if (result->outcome == ETCD_OK && result->status->id == q->etcd->id) {
+	if (result->outcome == ETCD_OK && result->status->id == r->etcd->id) {
 		/* an empty etcd reports revision 1 */
-		q->of->state.revision = result->status->revision > 1 ? result->status->revision : 0;
-		q->of->verified = true;
+		r->of->state.revision = result->status->revision > 1 ? result->status->revision : 0;
+		r->of->verified = true;
 	}
-	inquiry_answered(q->inquiry);
+	fanout_end(q, 0, NULL);
 }
 
 static void inquiry_on_state(int rc, const char *why, const struct peers_state *state, void *arg)
 {
-	struct question *q = arg;
-	struct survivor *one = q->of;
+	struct fanout_question *q = arg;
+	const struct respondent *r = q->arg;
+	struct survivor *one = r->of;
 
-	q->call = NULL;
 	one->answers = rc == 0;
 	if (rc == -EREMOTEIO)
 		snprintf(one->refusal, sizeof(one->refusal), "%s", why);
@@ -68,24 +78,27 @@ static void inquiry_on_state(int rc, const char *why, const struct peers_state *
 		one->state = *state;
 		one->verified = state->from_disk;
 	}
-	if (rc == 0 && !one->verified && state->data && q->etcd && *q->etcd->client) {
+	if (rc == 0 && !one->verified && state->data && r->etcd && *r->etcd->client) {
 		const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_STATUS,
-			.at = q->etcd->client,
+			.at = r->etcd->client,
 			.timeout = STATUS_TIMEOUT};
 
-		q->status = etcd_cluster_ask(
-			member_etcd(q->inquiry->config.member), &request, inquiry_on_status, q);
+		q->call = etcd_cluster_ask(
+			member_etcd(r->inquiry->config.member), &request, inquiry_on_status, q);
 	} else {
-		inquiry_answered(q->inquiry);
+		fanout_end(q, 0, NULL);
 	}
 }
 
 static void inquiry_on_sources(int rc, const char *why, const struct peers_state *state,
 	const struct source *at, size_t n, void *arg)
 {
-	struct inquiry *s = arg;
+	struct fanout_question *q = arg;
+	const struct respondent *r = q->arg;
+	struct inquiry *s = r->inquiry;
 
-	s->job = NULL;
+	q->call = NULL;
+	/* Without its own data this server need not wait for the others. */
 	if (rc < 0) {
 		s->config.done(rc, why, s->config.arg);
 		return;
@@ -94,7 +107,7 @@ static void inquiry_on_sources(int rc, const char *why, const struct peers_state
 	s->n_sources = n;
 	s->survey.at[0].state = *state;
 	s->survey.at[0].answers = s->survey.at[0].verified = true;
-	inquiry_answered(s);
+	fanout_end(q, 0, NULL);
 }
 
 static void inquiry_find_roles(struct inquiry *s)
@@ -107,8 +120,8 @@ static void inquiry_find_roles(struct inquiry *s)
 			k++;
 		if (k == s->survey.n) {
 			s->survey.deleted += !etcd->learner;
-		} else if (!s->questions[k].etcd) {
-			s->questions[k].etcd = etcd;
+		} else if (!s->respondents[k].etcd) {
+			s->respondents[k].etcd = etcd;
 			s->survey.at[k].role = etcd->learner ? ROLE_LEARNER : ROLE_VOTER;
 		}
 	}
@@ -127,20 +140,23 @@ struct inquiry *inquiry_new(const struct inquiry_config *config)
 		s->members = *config->members;
 		s->survey.n += places_members(config->member, false, names + 1, PEERS_MEMBERS_MAX);
 	}
-	s->left = s->survey.n;
+	s->fanout = fanout_new(&(struct fanout_config){
+		.loop = rt->loop, .cancel = inquiry_on_cancel, .done = inquiry_on_done, .arg = s});
 	s->survey.at = xcalloc(s->survey.n, sizeof(*s->survey.at));
-	s->questions = xcalloc(s->survey.n, sizeof(*s->questions));
+	s->respondents = xcalloc(s->survey.n, sizeof(*s->respondents));
 	for (size_t i = 0; i < s->survey.n; i++) {
-		struct question *q = &s->questions[i];
+		struct respondent *r = &s->respondents[i];
+		struct fanout_question *q = fanout_add(s->fanout, names[i], r);
 
-		*q = (struct question){.inquiry = s, .of = &s->survey.at[i]};
-		snprintf(q->of->name, sizeof(q->of->name), "%s", names[i]);
+		*r = (struct respondent){.inquiry = s, .of = &s->survey.at[i]};
+		snprintf(r->of->name, sizeof(r->of->name), "%s", names[i]);
 		if (i > 0)
 			q->call = peers_ask_state(config->peers, names[i], inquiry_on_state, q);
+		else
+			q->call = sources_read(rt->disk, rt->conf->paths.etcd_dir, config->own,
+				inquiry_on_sources, q);
 	}
 	inquiry_find_roles(s);
-	s->job = sources_read(
-		rt->disk, rt->conf->paths.etcd_dir, config->own, inquiry_on_sources, s);
 	return s;
 }
 
@@ -148,12 +164,8 @@ void inquiry_free(struct inquiry *s)
 {
 	if (!s)
 		return;
-	worker_forget(s->job);
-	for (size_t i = 0; i < s->survey.n; i++) {
-		peers_cancel(s->questions[i].call);
-		etcd_cluster_cancel(s->questions[i].status);
-	}
-	free(s->questions);
+	fanout_free(s->fanout);
+	free(s->respondents);
 	free(s->survey.at);
 	free(s->sources);
 	free(s);
@@ -162,15 +174,16 @@ void inquiry_free(struct inquiry *s)
 char *inquiry_step(const struct inquiry *s)
 {
 	const char *first = NULL;
+	const struct fanout_question *q;
 	size_t others = 0;
 
-	for (size_t i = 0; i < s->survey.n; i++) {
-		if (!s->questions[i].call && !s->questions[i].status)
+	list_foreach (q, fanout_questions(s->fanout), link) {
+		if (q->ended || q->arg == s->respondents)
 			continue;
 		if (first)
 			others++;
 		else
-			first = s->survey.at[i].name;
+			first = q->member;
 	}
 	if (!first)
 		return xstrdup("reading this server's database and snapshots");

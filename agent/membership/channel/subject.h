@@ -28,6 +28,15 @@
 
 #define SUBJECT_CLIENT_MAX 160
 
+struct link_stream;
+
+/* A stream that another member has opened, as the table of services in app/agent.c passes it on. */
+struct service_request {
+	struct link_stream *stream;
+	const char *member;
+	const json *subject;
+};
+
 /* The caller frees it. */
 json *subject_new(const char *service, const char *client, bool may_change);
 /* ret: the client as it is to be logged, "uid 0 pid 12 on mgt3". member: who has opened the stream. */

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "channel/channel.h"
 #include "conf/conf.h"
+#include "core/features.h"
 #include "core/roster.h"
 #include "enroll/invitations.h"
 #include "enroll/message.h"
@@ -234,7 +235,7 @@ static int MUST_CHECK join_etcd_check_address(
 /* The joiner can't take part in an etcd of the collective's own: says why, and what to do. */
 static void join_etcd_explain(const struct enroll_request *request, struct err *ret)
 {
-	if (text_starts(request->version, "0.1."))
+	if (!release_can(request->version, FEATURE_BUILT_IN_ETCD))
 		err_set(ret, 0,
 			"this collective uses the built-in etcd, which collective %s on %s does "
 			"not support: upgrade it there to " PACKAGE_VERSION,
@@ -510,16 +511,11 @@ static void join_listener_on_member(struct stream *stream, void *arg)
 	channel_accept(listener->config.channel, stream);
 }
 
-static bool release_has_one_suite(const char *version)
-{
-	return strverscmp(version, "0.5") < 0;
-}
-
-static void old_members_on_record(const struct member_record *record, void *arg)
+static void old_members_on_member(const struct roster_member *member, void *arg)
 {
 	bool *found = arg;
 
-	if (release_has_one_suite(record->version))
+	if (!member_can(member, FEATURE_CIPHER_SUITES))
 		*found = true;
 }
 
@@ -527,17 +523,11 @@ static bool join_listener_has_old_members(void *arg)
 {
 	const struct join_listener *listener = arg;
 	const struct join_listener_config *config = &listener->config;
-	const struct roster *roster = member_roster(config->member);
-	const struct roster_member *all[ROSTER_MAX];
-	unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
 	bool found = false;
 
 	/* A rescue needs connections between members before etcd has answered. */
-	if (!roster_complete(roster))
-		last_known_members(member_replica(config->member), config->rt->identity->bundle,
-			NULL, old_members_on_record, &found);
-	for (unsigned i = 0; i < MIN(n, ROSTER_MAX) && !found; i++)
-		found = release_has_one_suite(all[i]->version);
+	last_known_members(
+		config->member, config->rt->identity->bundle, NULL, old_members_on_member, &found);
 	return found;
 }
 

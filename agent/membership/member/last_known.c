@@ -9,6 +9,7 @@
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "io/clock.h"
+#include "member/member.h"
 #include "model/keys.h"
 #include "record/history.h"
 #include "record/orders.h"
@@ -21,6 +22,18 @@ struct walk {
 	last_known_fn *fn;
 	void *arg;
 };
+
+static void walk_record(const struct walk *walk, const struct member_record *record)
+{
+	struct roster_member m = {
+		.present = true, .valid = true, .voting = !record->nonvoting, .port = record->port};
+
+	snprintf(m.name, sizeof(m.name), "%s", record->name);
+	snprintf(m.key, sizeof(m.key), "%s", record->key);
+	snprintf(m.address, sizeof(m.address), "%.*s", ROSTER_ADDRESS_MAX - 1, record->address);
+	snprintf(m.version, sizeof(m.version), "%.*s", ROSTER_VERSION_MAX - 1, record->version);
+	walk->fn(&m, walk->arg);
+}
 
 static void walk_on_key(const struct store_kv *kv, void *arg)
 {
@@ -37,15 +50,29 @@ static void walk_on_key(const struct store_kv *kv, void *arg)
 	if (walk->name && !text_eq(name, walk->name))
 		return;
 	if (member_record_decode(&record, name, kv->value, kv->value_len, walk->bundle, NULL) >= 0)
-		walk->fn(&record, walk->arg);
+		walk_record(walk, &record);
 }
 
-void last_known_members(const struct replica *replica, const struct bundle *bundle,
-	const char *name, last_known_fn *fn, void *arg)
+static void walk_roster(const struct walk *walk, const struct roster *roster)
+{
+	const struct roster_member *all[ROSTER_MAX];
+	const unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
+
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		if (!walk->name || text_eq(all[i]->name, walk->name))
+			walk->fn(all[i], walk->arg);
+	}
+}
+
+void last_known_members(struct member *self, const struct bundle *bundle, const char *name,
+	last_known_fn *fn, void *arg)
 {
 	struct walk walk = {bundle, name, fn, arg};
 
-	replica_each_other(replica, walk_on_key, &walk);
+	if (roster_complete(member_roster(self)))
+		walk_roster(&walk, member_roster(self));
+	else
+		replica_each_below(member_replica(self), KEY_MEMBERS, walk_on_key, &walk);
 }
 
 /* ---- for display ---- */

@@ -9,16 +9,18 @@
 struct bundle;
 struct history;
 struct identity;
-struct member_record;
+struct member;
 struct orders;
 struct replica;
 struct roster;
+struct roster_member;
 
-typedef void last_known_fn(const struct member_record *record, void *arg);
+typedef void last_known_fn(const struct roster_member *member, void *arg);
 
-/* Calls fn for each member whose record is authentic. name: only for this member; NULL: for all. */
-void last_known_members(const struct replica *replica, const struct bundle *bundle,
-	const char *name, last_known_fn *fn, void *arg);
+/* Calls fn for each member of the roster. Until etcd has answered, these are the authentic records in the cache instead,
+ * none of which is active. The argument of fn is valid only during the call. name: only for this member; NULL: for all. */
+void last_known_members(struct member *self, const struct bundle *bundle, const char *name,
+	last_known_fn *fn, void *arg);
 
 /* The following are for display: nothing may act on them. The replica must have a db. The caller frees the result. Invalid keys
  * are not logged; member/watch_dispatch.h does that when etcd answers. */

@@ -3,79 +3,53 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/text.h"
 #include "copy/replica.h"
+#include "core/features.h"
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "member/last_known.h"
 #include "member/member.h"
 #include "model/keys.h"
-#include "record/records.h"
 #include "trust/cert.h"
 
-static const struct roster_member *find_key(const struct roster *roster, const char *key)
-{
-	const struct roster_member *all[ROSTER_MAX];
-	unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
-
-	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (text_eq(all[i]->key, key))
-			return all[i];
-	}
-	return NULL;
-}
-
-/* Looks for a member in the copy of the registry, by name or by key. */
-struct copy_search {
-	const char *key;
+struct search {
+	const char *key; /* NULL: any */
+	bool from_nonvoting;
 	struct channel_member *ret;
 	bool found;
 };
 
-static void copy_search_on_member(const struct member_record *record, void *arg)
+static void search_on_member(const struct roster_member *m, void *arg)
 {
-	struct copy_search *search = arg;
+	struct search *search = arg;
+	struct channel_member *ret = search->ret;
+	/* The registry has the address with which the member has joined, the active key that of the running agent. */
+	const bool active = m->is_active && *m->active.value;
 
-	if (search->found || (search->key && !text_eq(record->key, search->key)))
+	if (search->found || (search->key && !text_eq(m->key, search->key)))
 		return;
-	snprintf(search->ret->name, sizeof(search->ret->name), "%s", record->name);
-	snprintf(search->ret->address, sizeof(search->ret->address), "%s", record->address);
-	snprintf(search->ret->key, sizeof(search->ret->key), "%s", record->key);
-	search->ret->port = record->port;
-	search->ret->forwarded = false;
 	search->found = true;
+	snprintf(ret->name, sizeof(ret->name), "%s", m->name);
+	snprintf(ret->address, sizeof(ret->address), "%s", active ? m->active.value : m->address);
+	snprintf(ret->key, sizeof(ret->key), "%s", m->key);
+	ret->port = active && m->active.port ? m->active.port : m->port;
+	/* A forwarder could not pass on that a member has no channel. */
+	ret->forwarded = search->from_nonvoting && !m->voting && member_can(m, FEATURE_CHANNEL);
 }
 
 static bool on_find(const char *name, const char *key, struct channel_member *ret, void *arg)
 {
 	const struct member_channel_config *config = arg;
 	const struct roster *roster = member_roster(config->member);
-	struct copy_search search = {.key = key, .ret = ret};
-	const struct roster_member *found;
-	bool active;
+	struct search search = {.key = key, .ret = ret};
 
-	/* etcd has not answered since the start: the last known registry is on disk */
-	if (!roster_complete(roster)) {
-		last_known_members(member_replica(config->member), config->rt->identity->bundle,
-			name, copy_search_on_member, &search);
-		return search.found;
-	}
-	found = key ? find_key(roster, key) : roster_find(roster, name);
-	if (!found || !found->valid)
-		return false;
-	/* The registry has the address with which the member has joined, the active key that of the running agent. */
-	active = found->is_active && *found->active.value;
-	snprintf(ret->name, sizeof(ret->name), "%s", found->name);
-	snprintf(ret->address, sizeof(ret->address), "%s",
-		active ? found->active.value : found->address);
-	snprintf(ret->key, sizeof(ret->key), "%s", found->key);
-	ret->port = active && found->active.port ? found->active.port : found->port;
-	/* a forwarder could not pass on that release 0.1.0 has no channel */
-	ret->forwarded = !found->voting && !text_starts(found->version, "0.1.") &&
-			 roster_is_nonvoting(roster, member_name(config->member));
-	return true;
+	search.from_nonvoting =
+		roster_complete(roster) && roster_is_nonvoting(roster, member_name(config->member));
+	last_known_members(
+		config->member, config->rt->identity->bundle, name, search_on_member, &search);
+	return search.found;
 }
 
 static unsigned on_forwarders(const char **ret, unsigned max, void *arg)
@@ -87,10 +61,7 @@ static unsigned on_forwarders(const char **ret, unsigned max, void *arg)
 		 n = 0;
 
 	for (unsigned i = 0; i < MIN(count, ROSTER_MAX) && n < max; i++) {
-		const char *version = all[i]->version;
-
-		if (!text_starts(version, "0.1.") && !text_starts(version, "0.2.") &&
-			!text_starts(version, "0.3.") &&
+		if (member_can(all[i], FEATURE_FORWARDING) &&
 			!text_eq(all[i]->name, member_name(config->member)))
 			ret[n++] = all[i]->name;
 	}

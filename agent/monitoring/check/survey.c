@@ -9,6 +9,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "channel/channel.h"
+#include "channel/fanout.h"
 #include "channel/subject.h"
 #include "check/check.h"
 #include "check/differences.h"
@@ -28,11 +29,8 @@ struct surveyed {
 	bool active;
 	json *report; /* the answer to the first question; NULL: see error */
 	char *error;
-	bool compared; /* its files are */
-	/* the open question */
-	struct link_stream *stream;
-	struct check_answer *answer;
-	size_t variant;
+	bool compared;	/* its files are */
+	size_t variant; /* that it is asked about, after the first round */
 };
 
 struct survey {
@@ -40,10 +38,10 @@ struct survey {
 	unsigned seconds;
 	usec_t begun;
 	struct surveyed *members; /* in natural order */
-	size_t n, open;
+	size_t n;
 	unsigned round;
 	bool deploys;
-	struct loop_timer *timer;
+	struct fanout *fanout; /* of that round */
 	struct loop_defer *slice;
 	struct differences *differences;
 	struct pending *pending;
@@ -300,73 +298,74 @@ static json *survey_judge(const struct survey *s)
 
 /* ---- a question ---- */
 
-static void question_cancel(struct surveyed *m)
-{
-	if (m->stream)
-		link_stream_free(TAKE(m->stream), "the request was cancelled");
-	check_answer_cancel(TAKE(m->answer));
-}
-
 /* Takes the report; NULL: see why. */
-static void question_end(struct surveyed *m, json *report, const char *why)
+static void surveyed_take(struct surveyed *m, json *report, const char *why)
 {
-	struct survey *s = m->survey;
-
-	question_cancel(m);
-	if (s->round > 1) {
-		differences_set(s->differences, m->variant, json_get(report, "listings"));
+	if (m->survey->round > 1) {
+		differences_set(m->survey->differences, m->variant, json_get(report, "listings"));
 		json_free(report);
 	} else {
 		m->report = report;
-		m->error = report ? NULL : xstrdup(why);
+		m->error = xstrdup_null(why);
 	}
-	if (--s->open == 0)
-		loop_timer_after(s->timer, 0);
 }
 
-static void question_on_answer(const json *report, void *arg)
+static void question_succeed(struct fanout_question *q, json *report)
 {
-	struct surveyed *m = arg;
+	surveyed_take(q->arg, report, NULL);
+	fanout_end(q, 0, NULL);
+}
 
-	m->answer = NULL;
-	question_end(m, json_clone(report), NULL);
+static void question_on_cancel(struct fanout_question *q)
+{
+	check_answer_cancel(q->call);
+}
+
+static void question_on_own_report(const json *report, void *arg)
+{
+	question_succeed(arg, json_clone(report));
 }
 
 static void question_on_report(int rc, const char *why, const struct buf *answer, void *arg)
 {
-	struct surveyed *m = arg;
+	struct fanout_question *q = arg;
 	CLEANUP(json_freep) json *report = NULL;
 
-	m->stream = NULL;
 	if (rc == -EPROTONOSUPPORT)
-		question_end(m, NULL, "its collectived is too old for collective check");
+		fanout_end(q, rc, "its collectived is too old for collective check");
 	else if (rc == -EFBIG)
-		question_end(m, NULL, "its report is too long");
+		fanout_end(q, rc, "its report is too long");
 	else if (rc < 0)
-		question_end(m, NULL, why);
+		fanout_end(q, rc, why);
 	else if (json_parse(buf_cstr(answer), answer->len, &report, NULL) < 0 ||
 		 !json_is_object(json_get(report, "problems")))
-		question_end(m, NULL, "its answer is not a report");
+		fanout_end(q, -EBADMSG, "its answer is not a report");
 	else
-		question_end(m, TAKE(report), NULL);
+		question_succeed(q, TAKE(report));
 }
 
 static void question_ask(struct surveyed *m, const json *question)
 {
+	struct fanout_question *q = fanout_add(m->survey->fanout, m->name, m);
 	struct check *check = m->survey->check;
+	struct check_answer *own;
 	struct err err = {""};
 	int rc;
 
-	if (text_eq(m->name, check_env(check)->rt->identity->name))
-		rc = check_answer(&m->answer, check, question, question_on_answer, m, &err);
-	else
-		rc = channel_ask(&m->stream, check_env(check)->parts->channel, m->name, question,
-			CHECK_REPORT_MAX, question_on_report, m, &err);
+	if (!text_eq(m->name, check_env(check)->rt->identity->name)) {
+		fanout_ask(q, question, CHECK_REPORT_MAX, question_on_report);
+		return;
+	}
+	rc = check_answer(&own, check, question, question_on_own_report, q, &err);
 	if (rc < 0)
-		question_end(m, NULL, err.text);
+		fanout_end(q, rc, err.text);
+	else
+		q->call = own;
 }
 
 /* ---- rounds ---- */
+
+static void survey_end_round(void *arg);
 
 /* Begins a round of n questions, and returns the question; new. Takes folders. */
 static json *survey_begin_round(struct survey *s, size_t n, json *folders)
@@ -379,8 +378,14 @@ static json *survey_begin_round(struct survey *s, size_t n, json *folders)
 	if (member && roster_is_nonvoting(member_roster(member), member_name(member)))
 		timeout += CHANNEL_TIMEOUT;
 	s->round++;
-	s->open = n;
-	loop_timer_after(s->timer, timeout);
+	s->fanout = fanout_new(&(struct fanout_config){
+		.loop = check_env(s->check)->rt->loop,
+		.channel = check_env(s->check)->parts->channel,
+		.timeout = timeout,
+		.cancel = question_on_cancel,
+		.done = survey_end_round,
+		.arg = s,
+	});
 	json_set_str(question, "service", SERVICE_CHECK);
 	json_set_number(question, "seconds", s->seconds);
 	json_set_bool(question, "full", s->round == 1);
@@ -423,17 +428,18 @@ static void survey_take_reports(struct survey *s)
 	}
 }
 
-static void survey_on_timer(void *arg)
+static void survey_end_round(void *arg)
 {
 	struct survey *s = arg;
 	struct loop *loop = check_env(s->check)->rt->loop;
+	const struct fanout_question *q;
 	json *folders;
 
-	for (size_t i = 0; i < s->n; i++) {
-		if (s->members[i].stream || s->members[i].answer)
-			question_end(&s->members[i], NULL, "the request timed out");
+	list_foreach (q, fanout_questions(s->fanout), link) {
+		if (q->rc < 0)
+			surveyed_take(q->arg, NULL, q->error.text);
 	}
-	loop_timer_at(s->timer, USEC_NEVER);
+	fanout_free(TAKE(s->fanout));
 	if (s->round == 1)
 		survey_take_reports(s);
 	folders = differences_next(
@@ -503,7 +509,6 @@ struct survey *survey_new(struct check *check, unsigned seconds, survey_done_fn 
 	*s = (struct survey){.check = check,
 		.seconds = seconds,
 		.begun = loop_now(loop),
-		.timer = loop_timer_new(loop, "survey", survey_on_timer, s),
 		.slice = loop_low_priority_new(loop, survey_on_slice, s),
 		.differences = differences_new(),
 		.pending = pending_new(),
@@ -521,15 +526,14 @@ void survey_free(struct survey *s)
 {
 	if (!s)
 		return;
+	fanout_free(s->fanout);
 	for (size_t i = 0; i < s->n; i++) {
-		question_cancel(&s->members[i]);
 		json_free(s->members[i].report);
 		free(s->members[i].error);
 	}
 	pending_free(s->pending);
 	differences_free(s->differences);
 	loop_defer_free(s->slice);
-	loop_timer_free(s->timer);
 	free(s->members);
 	free(s);
 }

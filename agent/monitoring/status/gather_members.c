@@ -13,6 +13,7 @@
 #include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
+#include "core/features.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
 #include "guard/client.h"
@@ -168,7 +169,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		m->address = gather_own_address(g);
 	gather_since(g, r, m);
 	gather_drain(g, m);
-	if (m->active && (text_starts(m->version, "0.1.") || text_starts(m->version, "0.2.")))
+	if (m->active && !self && !member_can(r, FEATURE_FINDINGS))
 		m->unreported = gather_keep(g, xasprintf("it runs release %s", m->version));
 }
 

@@ -13,6 +13,7 @@
 #include "cluster/links.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
+#include "core/features.h"
 #include "core/roster.h"
 #include "etcd/health.h"
 #include "findings/dependencies.h"
@@ -236,9 +237,8 @@ static const struct roster_member *neighbours_after(
 	for (unsigned i = 0; i < MIN(count, ROSTER_MAX); i++) {
 		const struct roster_member *m = all[i];
 
-		/* release 0.1.0 takes no connections of members */
 		if (text_eq(m->name, member_name(n->parts->member)) || text_eq(m->name, except) ||
-			text_starts(m->version, "0.1."))
+			!member_can(m, FEATURE_CHANNEL))
 			continue;
 		if (!first || strcmp(m->name, first->name) < 0)
 			first = m;
@@ -304,9 +304,8 @@ static int target_test(struct target *t, const struct roster_member *m, struct e
 		t->registered = m->active.mod_rev;
 		t->plain_until = 0;
 	}
-	/* Other releases count a plain connection as a joiner that was refused. */
 	if (compare || t->failures || loop_now(n->rt->loop) >= t->plain_until ||
-		!text_eq(m->version, PACKAGE_VERSION))
+		!member_can(m, FEATURE_PLAIN_PROBES))
 		return channel_probe(n->parts->channel, m->name, neighbours_on_probed, t, err);
 	t->reach = reach_new(
 		n->rt->loop, (const char *const *)&address, 1, 1, neighbours_on_connected, t);

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "channel/channel.h"
 #include "copy/replica.h"
+#include "core/features.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
 #include "identity/runtime.h"
@@ -130,11 +131,11 @@ static void survivor_on_probed(int rc, const char *why UNUSED, const json *hello
 		loop_timer_after(s->probe_timer, (1 + s->answered) * PROBE_PAUSE);
 }
 
-/* Release 0.1.0 takes no connections of members, and nonvoting members need not reach each other. */
+/* Nonvoting members need not reach each other. */
 static bool should_answer(
 	const struct roster *roster, const char *self, const struct roster_member *m)
 {
-	return !text_eq(m->name, self) && !text_starts(m->version, "0.1.") &&
+	return !text_eq(m->name, self) && member_can(m, FEATURE_CHANNEL) &&
 	       (m->voting || !roster_is_nonvoting(roster, self));
 }
 

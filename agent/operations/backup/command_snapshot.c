@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "channel/fanout.h"
 #include "cluster/cluster.h"
 #include "cluster/download.h"
 #include "cluster/snapshots.h"
@@ -63,13 +64,6 @@ struct snapshot_order {
  * struct snapshot_survey: asks all members at once which snapshots they have, whether they are active or not.
  */
 
-struct asked {
-	struct snapshot_survey *survey;
-	char *name;
-	struct peers_call *call;
-	char *error; /* NULL: it has answered, or is still being asked */
-};
-
 /* A file on one member. */
 struct replica_file {
 	char *name;
@@ -82,9 +76,8 @@ struct replica_file {
 struct snapshot_survey {
 	struct command *cmd;
 	command_step_fn *done;
-	struct worker_job *job;
-	struct asked *members; /* the first one is this member */
-	size_t n, waiting;
+	struct fanout *fanout;
+	struct fanout_question *own;
 	struct replica_file *files;
 	size_t n_files;
 };
@@ -102,30 +95,42 @@ static void snapshot_survey_add(
 	s->files[s->n_files++] = one;
 }
 
-static void asked_on_files(int rc, const char *why, const json *files, void *arg)
+static void snapshot_survey_on_files(int rc, const char *why, const json *files, void *arg)
 {
-	struct asked *asked = arg;
-	struct snapshot_survey *s = asked->survey;
+	struct fanout_question *q = arg;
+	struct snapshot_survey *s = q->arg;
+	struct err err = {""};
 	const char *name;
 	const json *it;
 	int64_t size;
 
-	asked->call = NULL;
-	if (asked == s->members)
-		s->job = NULL;
-	if (rc == -EOPNOTSUPP || (rc < 0 && (asked == s->members || rc == -EREMOTEIO)))
-		asked->error = xstrdup(why);
-	else if (rc < 0)
-		asked->error = xasprintf("it does not answer (%s)", why);
+	if (rc < 0 && rc != -EOPNOTSUPP && rc != -EREMOTEIO && q != s->own)
+		err_set(&err, rc, "it does not answer (%s)", why);
+	fanout_end(q, rc, *err.text ? err.text : why);
 	json_foreach (it, files) {
 		if (json_str(it, "name", &name, NULL) < 0 || json_i64(it, "size", &size, NULL) < 0)
 			continue;
-		snapshot_survey_add(s, asked->name, name, size);
+		snapshot_survey_add(s, q->member, name, size);
 		(void)!json_i64(it, "nodes", &s->files[s->n_files - 1].nodes, NULL);
 		s->files[s->n_files - 1].damaged = json_at(it, "damaged") != NULL;
 	}
-	if (--s->waiting == 0)
-		s->done(s->cmd);
+}
+
+static void snapshot_survey_on_cancel(struct fanout_question *q)
+{
+	const struct snapshot_survey *s = q->arg;
+
+	if (q == s->own)
+		worker_forget(q->call);
+	else
+		peers_cancel(q->call);
+}
+
+static void snapshot_survey_on_done(void *arg)
+{
+	const struct snapshot_survey *s = arg;
+
+	s->done(s->cmd);
 }
 
 static int member_compare(const struct roster_member *a, const struct roster_member *b)
@@ -143,21 +148,24 @@ static struct snapshot_survey *snapshot_survey_new(struct command *cmd, command_
 		roster_list(member_roster(env->parts->member), 0, member_compare, all, ROSTER_MAX);
 	struct snapshot_survey *s = xcalloc(1, sizeof(*s));
 
-	*s = (struct snapshot_survey){
-		.cmd = cmd, .done = done, .members = xcalloc(n + 1, sizeof(*s->members)), .n = 1};
-	s->members[0] = (struct asked){s, xstrdup(member_name(env->parts->member)), NULL, NULL};
-	s->job = snapshot_list_read(env->rt->disk, folder, asked_on_files, s->members);
+	*s = (struct snapshot_survey){.cmd = cmd, .done = done};
+	s->fanout = fanout_new(&(struct fanout_config){
+		.loop = env->rt->loop,
+		.cancel = snapshot_survey_on_cancel,
+		.done = snapshot_survey_on_done,
+		.arg = s,
+	});
+	s->own = fanout_add(s->fanout, member_name(env->parts->member), s);
+	s->own->call = snapshot_list_read(env->rt->disk, folder, snapshot_survey_on_files, s->own);
 	for (unsigned i = 0; i < n; i++) {
-		struct asked *asked = &s->members[s->n];
+		struct fanout_question *q;
 
-		if (text_eq(all[i]->name, s->members[0].name))
+		if (text_eq(all[i]->name, s->own->member))
 			continue;
-		*asked = (struct asked){.survey = s, .name = xstrdup(all[i]->name)};
-		asked->call =
-			peers_ask_snapshots(env->parts->peers, asked->name, asked_on_files, asked);
-		s->n++;
+		q = fanout_add(s->fanout, all[i]->name, s);
+		q->call = peers_ask_snapshots(
+			env->parts->peers, q->member, snapshot_survey_on_files, q);
 	}
-	s->waiting = s->n;
 	return s;
 }
 
@@ -166,15 +174,9 @@ static void snapshot_survey_free(struct snapshot_survey *s)
 {
 	if (!s)
 		return;
-	worker_forget(s->job);
-	for (size_t i = 0; i < s->n; i++) {
-		peers_cancel(s->members[i].call);
-		free(s->members[i].name);
-		free(s->members[i].error);
-	}
+	fanout_free(s->fanout);
 	for (size_t i = 0; i < s->n_files; i++)
 		free(s->files[i].name);
-	free(s->members);
 	free(s->files);
 	free(s);
 }
@@ -182,9 +184,11 @@ static void snapshot_survey_free(struct snapshot_survey *s)
 /* The i-th other member that has answered; NULL: there are no more. */
 static const char *snapshot_survey_answered(const struct snapshot_survey *s, size_t i)
 {
-	for (size_t j = 1; j < s->n; j++) {
-		if (!s->members[j].error && i-- == 0)
-			return s->members[j].name;
+	const struct fanout_question *q;
+
+	list_foreach (q, fanout_questions(s->fanout), link) {
+		if (q != s->own && q->rc == 0 && i-- == 0)
+			return q->member;
 	}
 	return NULL;
 }
@@ -245,6 +249,7 @@ static void snapshot_survey_write(const struct snapshot_survey *s, json *answer)
 {
 	json *list = json_set(answer, "snapshots", json_new_array());
 	json *unknown = json_set(answer, "unknown", json_new_array());
+	const struct fanout_question *q;
 
 	if (s->n_files)
 		qsort(s->files, s->n_files, sizeof(*s->files), replica_file_compare);
@@ -253,13 +258,13 @@ static void snapshot_survey_write(const struct snapshot_survey *s, json *answer)
 			end++;
 		survey_write_one(json_add(list, json_new_object()), &s->files[i], end - i);
 	}
-	for (size_t i = 0; i < s->n; i++) {
-		json *one = s->members[i].error ? json_add(unknown, json_new_object()) : NULL;
+	list_foreach (q, fanout_questions(s->fanout), link) {
+		json *one = q->rc < 0 ? json_add(unknown, json_new_object()) : NULL;
 
 		if (!one)
 			continue;
-		json_set_str(one, "name", s->members[i].name);
-		json_set_str(one, "error", s->members[i].error);
+		json_set_str(one, "name", q->member);
+		json_set_str(one, "error", q->error.text);
 	}
 }
 

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "channel/channel.h"
+#include "channel/fanout.h"
 #include "channel/subject.h"
 #include "check/check.h"
 #include "member/member.h"
@@ -16,26 +16,15 @@
 #define PAUSE_SHARE 8
 #define UNFINISHED  "its checks timed out"
 
-struct respondent {
-	struct roll_call *roll_call;
-	char *name;
-	struct link_stream *stream;
-	bool ended;
-	bool testing;	  /* its last answer was {} */
-	struct err error; /* why there is no result; "": there is one, or its release is too old */
-	char *no_restart; /* NULL: there is no result */
-};
-
 struct roll_call {
 	const struct command_env *env;
 	bool all;
 	usec_t began;
+	struct fanout *fanout;
 	struct loop_timer *timer;
-	struct respondent *members;
-	size_t n;
+	/* Objects by the names of members. */
 	json *reports;
-	loop_fn *done;
-	void *arg;
+	json *starts; /* `no_restart`; null: the member's last answer was {} */
 };
 
 /* ---- answering ---- */
@@ -70,150 +59,133 @@ int roll_call_accept(const struct command_env *env, struct link_stream *stream, 
 
 /* ---- asking ---- */
 
-static void respondent_take(struct respondent *r, const json *answer)
+static void question_take(struct fanout_question *q, const json *answer)
 {
-	const char *no_restart = json_text(json_get(answer, "no_restart"));
+	const struct roll_call *r = q->arg;
 	const char *value = json_text(json_get(answer, "value"));
+	const char *no_restart = value ? json_text(json_get(answer, "no_restart")) : NULL;
 
-	r->testing = !no_restart || !value;
-	if (r->testing)
+	json_remove(r->starts, q->member);
+	json_set_str(r->starts, q->member, no_restart);
+	if (!no_restart)
 		return;
-	r->ended = true;
-	r->no_restart = xstrdup(no_restart);
-	json_set_str(r->roll_call->reports, r->name, value);
+	json_set_str(r->reports, q->member, value);
+	fanout_end(q, 0, NULL);
 }
 
-static void respondent_on_answer(int rc, const char *why, const struct buf *text, void *arg)
+static void question_on_answer(int rc, const char *why, const struct buf *text, void *arg)
 {
-	struct respondent *r = arg;
+	struct fanout_question *q = arg;
+	const struct roll_call *r = q->arg;
 	CLEANUP(json_freep) json *answer = NULL;
+	struct err err = {""};
 
-	r->stream = NULL;
-	r->testing = false;
-	if (rc < 0 && rc != -EPROTONOSUPPORT)
-		err_set(&r->error, rc, "%s", *why ? why : "no reason given");
-	if (rc < 0 || json_parse(buf_cstr(text), text->len, &answer, &r->error) < 0)
-		r->ended = true;
+	json_remove(r->starts, q->member);
+	if (rc == -EPROTONOSUPPORT)
+		fanout_end(q, 0, NULL);
+	else if (rc < 0)
+		fanout_end(q, rc, why);
+	else if (json_parse(buf_cstr(text), text->len, &answer, &err) < 0)
+		fanout_end(q, -EBADMSG, err.text);
 	else
-		respondent_take(r, answer);
+		question_take(q, answer);
 }
 
-static void respondent_ask(struct respondent *r, usec_t age)
+static void question_ask(struct fanout_question *q, usec_t age)
 {
-	const struct roll_call *q = r->roll_call;
+	const struct roll_call *r = q->arg;
 	CLEANUP(json_freep) json *message = NULL;
 
-	if (text_eq(r->name, member_name(q->env->parts->member))) {
-		message = roll_call_answer(q->env, q->began, q->all);
-		respondent_take(r, message);
+	if (text_eq(q->member, member_name(r->env->parts->member))) {
+		message = roll_call_answer(r->env, r->began, r->all);
+		question_take(q, message);
 		return;
 	}
 	message = json_new_object();
 	json_set_str(message, "service", SERVICE_FINDINGS);
 	json_set_number(message, "age", age);
-	json_set_bool(message, "all", q->all);
-	if (channel_ask(&r->stream, q->env->parts->channel, r->name, message, LINK_WINDOW,
-		    respondent_on_answer, r, &r->error) < 0) {
-		r->stream = NULL;
-		r->ended = true;
-	}
-}
-
-static void respondent_give_up(struct respondent *r)
-{
-	if (r->stream)
-		link_stream_free(TAKE(r->stream), "the request was cancelled");
-	if (!r->ended)
-		err_set(&r->error, 0, "%s", r->testing ? UNFINISHED : "it does not answer");
-	r->ended = true;
+	json_set_bool(message, "all", r->all);
+	fanout_ask(q, message, LINK_WINDOW, question_on_answer);
 }
 
 static void roll_call_on_timer(void *arg)
 {
-	struct roll_call *q = arg;
-	usec_t age = loop_now(q->env->rt->loop) - q->began;
-	bool ended = true;
+	const struct roll_call *r = arg;
+	const usec_t age = loop_now(r->env->rt->loop) - r->began;
+	struct fanout_question *q;
 
-	for (size_t i = 0; i < q->n; i++) {
-		struct respondent *r = &q->members[i];
-
-		if (age >= ROLL_CALL_LIMIT)
-			respondent_give_up(r);
-		else if (!r->ended && !r->stream)
-			respondent_ask(r, age);
-		ended &= r->ended;
+	list_foreach (q, fanout_questions(r->fanout), link) {
+		if (!q->ended && !q->stream)
+			question_ask(q, age);
 	}
-	if (ended)
-		q->done(q->arg);
-	else
-		loop_timer_after(
-			q->timer, usec_min(PAUSE_MIN + age / PAUSE_SHARE, ROLL_CALL_LIMIT - age));
+	if (fanout_open(r->fanout) > 0)
+		loop_timer_after(r->timer, PAUSE_MIN + age / PAUSE_SHARE);
 }
 
 struct roll_call *roll_call_new(const struct command_env *env, const char *const *names, size_t n,
 	bool all, loop_fn *done, void *arg)
 {
-	struct roll_call *q = xmalloc(sizeof(*q));
+	struct roll_call *r = xmalloc(sizeof(*r));
 
-	*q = (struct roll_call){.env = env, .all = all, .done = done, .arg = arg};
-	q->began = loop_now(env->rt->loop);
-	q->reports = json_new_object();
-	q->members = xcalloc(n + 1, sizeof(*q->members));
+	*r = (struct roll_call){.env = env, .all = all, .began = loop_now(env->rt->loop)};
+	r->reports = json_new_object();
+	r->starts = json_new_object();
+	r->fanout = fanout_new(&(struct fanout_config){
+		.loop = env->rt->loop,
+		.channel = env->parts->channel,
+		.timeout = ROLL_CALL_LIMIT,
+		.done = done,
+		.arg = arg,
+	});
 	for (size_t i = 0; i < n; i++) {
 		const struct roster_member *m =
 			roster_find(member_roster(env->parts->member), names[i]);
 
 		if (m && m->is_active)
-			q->members[q->n++] =
-				(struct respondent){.roll_call = q, .name = xstrdup(m->name)};
+			fanout_add(r->fanout, m->name, r);
 	}
-	q->timer = loop_timer_new(env->rt->loop, "roll_call", roll_call_on_timer, q);
-	loop_timer_after(q->timer, 0);
-	return q;
+	r->timer = loop_timer_new(env->rt->loop, "roll_call", roll_call_on_timer, r);
+	loop_timer_after(r->timer, 0);
+	return r;
 }
 
-void roll_call_free(struct roll_call *q)
+void roll_call_free(struct roll_call *r)
 {
-	if (!q)
+	if (!r)
 		return;
-	for (size_t i = 0; i < q->n; i++) {
-		respondent_give_up(&q->members[i]);
-		free(q->members[i].name);
-		free(q->members[i].no_restart);
-	}
-	loop_timer_free(q->timer);
-	json_free(q->reports);
-	free(q->members);
-	free(q);
+	fanout_free(r->fanout);
+	loop_timer_free(r->timer);
+	json_free(r->reports);
+	json_free(r->starts);
+	free(r);
 }
 
 /* ---- the results ---- */
 
-const char *roll_call_restart_error(const struct roll_call *q, struct gather *g, const char *member)
+const char *roll_call_restart_error(const struct roll_call *r, struct gather *g, const char *member)
 {
-	for (size_t i = 0; q && i < q->n; i++) {
-		const struct respondent *r = &q->members[i];
+	const json *start = r ? json_get(r->starts, member) : NULL;
+	const char *error = json_text(start);
 
-		if (!text_eq(r->name, member))
-			continue;
-		if (r->testing)
-			return gather_keep(
-				g, xasprintf("%s might not start again: " UNFINISHED, member));
-		if (r->no_restart)
-			return *r->no_restart ? r->no_restart
-					      : status_etcd_restart_error(g, member);
-	}
 	/* A server that hangs or is cut off is the one that most needs a reboot. */
-	return status_restart_error(g, member);
+	if (!start)
+		return status_restart_error(g, member);
+	if (!error)
+		return gather_keep(g, xasprintf("%s might not start again: " UNFINISHED, member));
+	return *error ? error : status_etcd_restart_error(g, member);
 }
 
-void roll_call_gather(const struct roll_call *q, struct gather *g)
+void roll_call_gather(const struct roll_call *r, struct gather *g)
 {
-	g->reports = q->reports;
-	for (size_t i = 0; i < q->n; i++) {
-		const struct respondent *r = &q->members[i];
+	const struct fanout_question *q;
 
-		if (*r->error.text)
-			status_add_unknown(g, r->name, r->name, r->error.text);
+	g->reports = r->reports;
+	list_foreach (q, fanout_questions(r->fanout), link) {
+		const char *error = q->error.text;
+
+		if (q->rc == -ECANCELED)
+			error = json_get(r->starts, q->member) ? UNFINISHED : "it does not answer";
+		if (q->rc < 0)
+			status_add_unknown(g, q->member, q->member, error);
 	}
 }

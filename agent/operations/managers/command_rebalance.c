@@ -38,6 +38,7 @@
 #include "command/jobs.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
+#include "core/features.h"
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
@@ -531,7 +532,7 @@ static int rebalance_check_leader(const struct rebalance *r, struct err *err)
 
 	if (r->assign || r->dry_run || r->n_moves == 0 || !(r->noderange || r->preferences))
 		return 0;
-	if (!leader || strverscmp(leader->version, "0.5") >= 0)
+	if (!leader || member_can(leader, FEATURE_PREFERENCES))
 		return 0;
 	return err_set(err, -ENOTSUP,
 		"the leader %s is too old to rebalance with %s: upgrade it, or run collective "

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "channel/fanout.h"
 #include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -50,8 +51,9 @@ struct can_stop {
 	size_t n_named, n_without;
 	struct readiness *others; /* the active members that are to stay */
 	size_t n_others;
-	bool force;	   /* running jobs and errors of the next start are ignored */
-	struct jobs *jobs; /* owns facts.busy */
+	struct fanout *asking; /* the others */
+	bool force;	       /* running jobs and errors of the next start are ignored */
+	struct jobs *jobs;     /* owns facts.busy */
 	struct etcd_health_request *round;
 	struct loop_timer *next_round;
 	usec_t asked_at;
@@ -65,8 +67,7 @@ struct can_stop {
 
 static void can_stop_end_polls(struct can_stop *w)
 {
-	for (size_t i = 0; i < w->n_others; i++)
-		readiness_cancel(&w->others[i]);
+	fanout_free(TAKE(w->asking));
 	etcd_health_cancel(TAKE(w->round));
 	loop_timer_free(TAKE(w->next_round));
 }
@@ -278,10 +279,8 @@ static void can_stop_polled(struct command *cmd, bool late)
 {
 	struct can_stop *w = cmd->decision;
 	struct node_scan_options options = {.without = w->without, .at_once = true};
-	bool pending = !w->judged;
+	bool pending = !w->judged || fanout_open(w->asking) > 0;
 
-	for (size_t i = 0; i < w->n_others; i++)
-		pending |= w->others[i].stream || w->others[i].links;
 	if (pending && !late)
 		return;
 	command_waited(cmd);
@@ -351,14 +350,13 @@ static void can_stop_poll(struct can_stop *w)
 
 		if (is_named(w, active[i]->name))
 			continue;
-		*r = (struct readiness){.done = can_stop_on_answer, .arg = w};
 		memcpy(r->name, active[i]->name, sizeof(r->name));
 		if (orders_stop(env->parts->orders, r->name))
 			err_set(&r->not_ready, 0, "it held a stop a moment ago");
-		else
-			readiness_ask(r, env->rt, env->parts);
 		w->n_others++;
 	}
+	w->asking =
+		readiness_ask(w->others, w->n_others, env->rt, env->parts, can_stop_on_answer, w);
 	command_wait(w->cmd, can_stop_polled, POLL_LIMIT);
 }
 

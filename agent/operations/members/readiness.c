@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "channel/channel.h"
+#include "channel/fanout.h"
 #include "channel/subject.h"
 #include "cluster/links.h"
 #include "copy/replica.h"
@@ -33,16 +33,16 @@ int readiness_check(const struct runtime *rt, const struct member_parts *parts, 
 
 static void readiness_on_answer(int rc, const char *why, const struct buf *answer, void *arg)
 {
-	struct readiness *r = arg;
+	struct fanout_question *q = arg;
+	struct readiness *r = q->arg;
 	const char *error = buf_cstr(answer);
 
-	r->stream = NULL;
 	err_set(&r->error, 0, "%s", error);
 	if (strlen(error) < answer->len)
 		r->unreached = xstrdup(error + strlen(error) + 1);
 	if (rc < 0 && rc != -EPROTONOSUPPORT)
 		err_set(&r->not_ready, rc, "%s", *why ? why : "no reason given");
-	r->done(r->arg);
+	fanout_end(q, rc, why);
 }
 
 int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
@@ -57,36 +57,61 @@ int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
 
 static void readiness_on_links(void *arg)
 {
-	struct readiness *r = arg;
+	struct fanout_question *q = arg;
+	struct readiness *r = q->arg;
 
-	r->unreached = links_unreached(r->links);
-	links_free(TAKE(r->links));
-	r->done(r->arg);
+	r->unreached = links_unreached(q->call);
+	links_free(q->call);
+	fanout_end(q, 0, NULL);
 }
 
-void readiness_ask(struct readiness *r, const struct runtime *rt, const struct member_parts *parts)
+static void readiness_ask_self(
+	struct fanout_question *q, const struct runtime *rt, const struct member_parts *parts)
 {
-	CLEANUP(json_freep) json *subject = json_new_object();
+	struct readiness *r = q->arg;
 	const char *error = hardware_error(parts->hardware);
 
-	if (text_eq(r->name, member_name(parts->member))) {
-		if (readiness_check(rt, parts, &r->not_ready) == 0 && error)
-			err_set(&r->error, 0, "%s", error);
-		r->links = links_ask(rt->loop, parts->member, parts->cluster, parts->health,
-			readiness_on_links, r);
-		return;
-	}
-	json_set_str(subject, "service", SERVICE_READY);
-	if (channel_ask(&r->stream, parts->channel, r->name, subject, LINK_WINDOW,
-		    readiness_on_answer, r, &r->not_ready) < 0)
-		r->stream = NULL;
+	if (readiness_check(rt, parts, &r->not_ready) == 0 && error)
+		err_set(&r->error, 0, "%s", error);
+	q->call = links_ask(
+		rt->loop, parts->member, parts->cluster, parts->health, readiness_on_links, q);
+	if (!q->call)
+		fanout_end(q, 0, NULL);
 }
 
-void readiness_cancel(struct readiness *r)
+static void readiness_on_cancel(struct fanout_question *q)
 {
-	links_free(TAKE(r->links));
-	if (!r->stream)
-		return;
-	link_stream_free(TAKE(r->stream), "the request was cancelled");
-	err_set(&r->not_ready, 0, "it does not answer");
+	struct readiness *r = q->arg;
+
+	if (q->call)
+		links_free(q->call);
+	else
+		err_set(&r->not_ready, 0, "it does not answer");
+}
+
+struct fanout *readiness_ask(struct readiness *rows, size_t n, const struct runtime *rt,
+	const struct member_parts *parts, void (*done)(void *arg), void *arg)
+{
+	CLEANUP(json_freep) json *subject = json_new_object();
+	struct fanout *fanout = fanout_new(&(struct fanout_config){
+		.loop = rt->loop,
+		.channel = parts->channel,
+		.cancel = readiness_on_cancel,
+		.done = done,
+		.arg = arg,
+	});
+
+	json_set_str(subject, "service", SERVICE_READY);
+	for (struct readiness *r = rows; r < rows + n; r++) {
+		struct fanout_question *q;
+
+		if (*r->not_ready.text)
+			continue;
+		q = fanout_add(fanout, r->name, r);
+		if (text_eq(r->name, member_name(parts->member)))
+			readiness_ask_self(q, rt, parts);
+		else
+			fanout_ask(q, subject, LINK_WINDOW, readiness_on_answer);
+	}
+	return fanout;
 }

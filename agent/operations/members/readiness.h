@@ -16,8 +16,8 @@
 #include "base/macros.h"
 #include "base/name.h"
 
+struct fanout;
 struct link_stream;
-struct links;
 struct member_parts;
 struct runtime;
 struct status;
@@ -27,11 +27,6 @@ struct readiness {
 	struct err not_ready; /* "": it is ready */
 	struct err error;     /* of its program for hardware; "": none */
 	char *unreached;      /* as in struct stopping_member; the caller frees it */
-	/* Both NULL: the answer is complete. */
-	struct link_stream *stream;
-	struct links *links;
-	void (*done)(void *arg);
-	void *arg;
 };
 
 /* -EAGAIN: this member is not ready. */
@@ -41,9 +36,9 @@ int readiness_check(
 int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
 	struct status *status, struct link_stream *stream, struct err *err) MUST_CHECK;
 
-/* Fills r, which is zeroed but for name, done and arg. Unless the answer is complete, done is called once, from the loop. */
-void readiness_ask(struct readiness *r, const struct runtime *rt, const struct member_parts *parts);
-/* A member that has not answered yet counts as not ready; done is not called any more. */
-void readiness_cancel(struct readiness *r);
+/* Fills each of the n rows that has only its name. done is called once, from the loop, when all have answered. If the
+ * fanout is freed before, those that have not answered count as not ready. */
+struct fanout *readiness_ask(struct readiness *rows, size_t n, const struct runtime *rt,
+	const struct member_parts *parts, void (*done)(void *arg), void *arg);
 
 #endif

@@ -1,0 +1,30 @@
+/*
+ * struct followers: which other members have a confluent that follows them, and so has all nodes. Being able to
+ * (core/features.h) is not enough, because a member of any release may feed its program.
+ *
+ * Only such a member has `site` in its status record. It leaves that out while it is behind, or can't read confluent's
+ * files. Then its master key decides, which a member stores only for a confluent that follows.
+ *
+ * A request asks once for each of its nodes, so each revision of a record is parsed only once.
+ */
+#ifndef HARDWARE_FOLLOWERS_H
+#define HARDWARE_FOLLOWERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct followers_row;
+struct store_kv;
+
+/* Begins zeroed. */
+struct followers {
+	struct followers_row *rows;
+	size_t n;
+};
+
+/* status: the member's record below KEY_STATUS; NULL: it has none. */
+bool followers_include(
+	struct followers *followers, const struct store_kv *status, bool has_master_key);
+void followers_done(struct followers *followers);
+
+#endif
