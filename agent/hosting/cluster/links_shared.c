@@ -33,6 +33,16 @@ void links_read(struct member *member, struct stopping_etcd *etcd)
 	replica_each_below(member_replica(member), KEY_STATUS, links_on_shared, etcd);
 }
 
+static struct server_assessment links_assess(const struct member *member,
+	const struct etcd_health *health, const struct etcd_record_member *server)
+{
+	const struct roster_member *host = roster_find(member_roster(member), server->host);
+	const struct server_circumstances c = {
+		.host = host && host->is_active ? SERVER_HOST_ACTIVE : SERVER_HOST_OFFLINE};
+
+	return server_verdict_assess(&etcd_health_find(health, server->id)->verdict, &c);
+}
+
 int links_check(struct member *member, const struct etcd_health *health,
 	const struct etcd_members_record *members, const char *server, struct err *err)
 {
@@ -40,20 +50,20 @@ int links_check(struct member *member, const struct etcd_health *health,
 
 	for (size_t i = 0; i < etcd.n; i++) {
 		const char *name = members->at[i].host;
-		const struct roster_member *host = roster_find(member_roster(member), name);
 
 		snprintf(etcd.at[i].name, sizeof(etcd.at[i].name), "%s", name);
 		etcd.at[i].learner = members->at[i].learner;
 		etcd.at[i].stops = text_eq(name, server);
-		etcd.at[i].state = host && host->is_active ? STOPPING_WORKS : STOPPING_OFFLINE;
 	}
 	links_read(member, &etcd);
 	working = etcd;
 	for (size_t i = 0; i < etcd.n; i++) {
-		if (etcd_health_find(health, members->at[i].id)->verdict.state != SERVER_WORKS)
-			working.at[i].state = STOPPING_DOWN;
+		const struct server_assessment assessment =
+			links_assess(member, health, &members->at[i]);
+
+		etcd.at[i].state = assessment.by_membership;
+		working.at[i].state = assessment.by_membership_and_verdict;
 	}
-	/* A broken link may be the reason why a voter does not work, so the verdicts alone could hide it. */
 	if (!stopping_has_voter(&etcd) ||
 		(stopping_check_links(&etcd, err) == 0 && stopping_check_links(&working, err) == 0))
 		return 0;

@@ -188,18 +188,100 @@ bool server_verdict_is_pending(const struct server_verdict *v, usec_t since)
 	return v->state == SERVER_WORKS && (v->current_at < since || v->contradictions);
 }
 
-const char *server_state_text(enum server_state state)
+/* ---- what it means for its readers ---- */
+
+static const struct {
+	const char *word, *text;
+	enum etcd_state shown;
+	enum stopping_state stopping;
+} states[] = {
+	[SERVER_UNKNOWN] = {"unknown", "is in an unknown state", ETCD_STATE_UNKNOWN,
+		STOPPING_UNKNOWN},
+	[SERVER_DOWN] = {"down", "is down", ETCD_STATE_DOWN, STOPPING_DOWN},
+	[SERVER_FOREIGN] = {"of another cluster", "belongs to another cluster", ETCD_STATE_DOWN,
+		STOPPING_FOREIGN},
+	[SERVER_DIVERGED] = {"diverged", "has diverged from the cluster", ETCD_STATE_DOWN,
+		STOPPING_DIVERGED},
+	[SERVER_CUT_OFF] = {"cut off", "has no leader", ETCD_STATE_DOWN, STOPPING_NO_LEADER},
+	/* Without any leader, a server that answers is not the one to be repaired. */
+	[SERVER_NO_LEADER] = {"no leader", "has no leader", ETCD_STATE_IN_SYNC, STOPPING_NO_LEADER},
+	[SERVER_BEHIND] = {"behind", "is not in sync", ETCD_STATE_BEHIND, STOPPING_BEHIND},
+	[SERVER_WORKS] = {"in sync", "works", ETCD_STATE_IN_SYNC, STOPPING_WORKS},
+};
+
+/* etcd goes on without its agent, but only a later answer shows that. */
+static bool went_with_its_host(const struct server_circumstances *c)
 {
-	static const char *const texts[] = {
-		[SERVER_UNKNOWN] = "is in an unknown state",
-		[SERVER_DOWN] = "is down",
-		[SERVER_FOREIGN] = "belongs to another cluster",
-		[SERVER_DIVERGED] = "has diverged from the cluster",
-		[SERVER_CUT_OFF] = "has no leader",
-		[SERVER_NO_LEADER] = "has no leader",
-		[SERVER_BEHIND] = "is not in sync",
-		[SERVER_WORKS] = "works",
+	return c->host == SERVER_HOST_OFFLINE && c->quorum && c->answered_at <= c->host_since;
+}
+
+/* True: the voter works whatever its last poll says, because there would be no quorum otherwise. */
+static bool quorum_proves(enum server_state state, const struct server_circumstances *c)
+{
+	return !c->learner && c->quorum && (c->voters == 1 || c->voters == 2) &&
+	       state != SERVER_DIVERGED;
+}
+
+static enum etcd_state assess_shown(enum server_state state, const struct server_circumstances *c)
+{
+	/* An etcd that starts serves no client until there is a majority, so its silence does not show it down. */
+	if (state == SERVER_DOWN && !c->quorum && !c->answered_at && c->host_is_up)
+		return ETCD_STATE_UNKNOWN;
+	/* The finding for a learner that is down would say that it does not answer. */
+	if (state == SERVER_DIVERGED && c->learner)
+		return ETCD_STATE_BEHIND;
+	return states[state].shown;
+}
+
+static enum stopping_state assess_promise(
+	enum server_state state, const struct server_circumstances *c)
+{
+	if (c->holds_stop)
+		return STOPPING_HOLDS_STOP;
+	if (c->host == SERVER_HOST_OFFLINE)
+		return STOPPING_OFFLINE;
+	if (state != SERVER_WORKS || !c->built_in)
+		return states[state].stopping;
+	/* The leader is about to remove a server that has no member. */
+	if (c->host == SERVER_HOST_NONE)
+		return STOPPING_UNKNOWN;
+	return c->restarts ? STOPPING_RESTARTS : STOPPING_WORKS;
+}
+
+static enum stopping_state assess_warning(
+	enum server_state state, const struct server_circumstances *c)
+{
+	if (c->holds_stop)
+		return STOPPING_HOLDS_STOP;
+	if (c->host == SERVER_HOST_OFFLINE && state == SERVER_DOWN)
+		return STOPPING_OFFLINE;
+	return state == SERVER_UNKNOWN ? STOPPING_WORKS : states[state].stopping;
+}
+
+struct server_assessment server_verdict_assess(
+	const struct server_verdict *verdict, const struct server_circumstances *c)
+{
+	const enum server_state state = went_with_its_host(c) ? SERVER_DOWN : verdict->state;
+	struct server_assessment a = {
+		.state = quorum_proves(state, c) ? SERVER_WORKS : state,
+		.for_promise = assess_promise(state, c),
+		.for_warning = assess_warning(state, c),
+		.by_membership = c->host == SERVER_HOST_ACTIVE ? STOPPING_WORKS : STOPPING_OFFLINE,
 	};
 
-	return texts[state];
+	a.counted = states[a.state].shown;
+	a.shown = assess_shown(a.state, c);
+	a.by_membership_and_verdict =
+		verdict->state == SERVER_WORKS ? a.by_membership : STOPPING_DOWN;
+	return a;
+}
+
+const char *server_state_word(enum server_state state)
+{
+	return states[state].word;
+}
+
+const char *server_state_text(enum server_state state)
+{
+	return states[state].text;
 }

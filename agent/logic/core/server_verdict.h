@@ -13,6 +13,9 @@
  *
  * Two servers that work may still lack a connection to each other, which they need when the leader is lost.
  *
+ * Between two rounds members come and go, and orders are given. server_verdict_assess() combines that with a verdict, for each
+ * kind of reader. Readers gather the circumstances, and add no rule of their own.
+ *
  * Pure: no I/O, no clock.
  */
 #ifndef CORE_SERVER_VERDICT_H
@@ -23,6 +26,7 @@
 #include <stdint.h>
 
 #include "base/usec.h"
+#include "core/stopping.h"
 
 #define SERVER_PEERS_MAX 16
 #define SERVER_LAG_MAX	 (5 * USEC_PER_SEC)
@@ -81,11 +85,52 @@ struct server_round {
 	size_t n;
 };
 
+/* What is known of a server besides its polls. */
+struct server_circumstances {
+	usec_t answered_at; /* 0: never */
+	bool learner;
+	bool built_in;
+	unsigned voters; /* of the whole cluster; 0: not known */
+	bool quorum;	 /* this member has it */
+	/* The member on the same host. */
+	enum { SERVER_HOST_NONE, SERVER_HOST_ACTIVE, SERVER_HOST_OFFLINE } host;
+	usec_t host_since;
+	bool host_is_up; /* known without etcd; for this server: its etcd runs without an error */
+	bool holds_stop; /* and it is not among those whose stop is being decided */
+	bool restarts;	 /* the leader has ordered that of its etcd */
+};
+
+/* How status shows a server. */
+enum etcd_state {
+	ETCD_STATE_NONE,
+	ETCD_STATE_UNKNOWN,
+	ETCD_STATE_DOWN,
+	ETCD_STATE_BEHIND,
+	ETCD_STATE_IN_SYNC
+};
+
+struct server_assessment {
+	/* For status. */
+	enum server_state state;
+	enum etcd_state counted; /* among the voters that work */
+	enum etcd_state shown;	 /* beside its member */
+	/* For core/stopping.h. */
+	enum stopping_state for_promise; /* a doubt counts against the server */
+	enum stopping_state for_warning; /* only what is known does */
+	/* For a member that leaves for good. A broken link may be the reason for a verdict, which would then hide that link. */
+	enum stopping_state by_membership;
+	enum stopping_state by_membership_and_verdict;
+};
+
 /* Updates the verdicts of the former round, which are in the order of the samples. */
 void server_verdicts_update(const struct server_round *round, struct server_verdict *verdicts);
 /* True: the server counts as working, but has yet to show that it has what was committed before `since`, or that a
  * contradiction was chance. Further rounds will decide. */
 bool server_verdict_is_pending(const struct server_verdict *verdict, usec_t since);
+struct server_assessment server_verdict_assess(
+	const struct server_verdict *verdict, const struct server_circumstances *c);
+/* Returns the word for a column: "no leader". */
+const char *server_state_word(enum server_state state);
 /* Returns words that follow the server's name: "has no leader". */
 const char *server_state_text(enum server_state state);
 

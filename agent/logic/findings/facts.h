@@ -9,17 +9,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/server_verdict.h"
 #include "core/stopping.h"
 #include "findings/dependencies.h"
 
 enum etcd_role { ETCD_ROLE_NONE, ETCD_ROLE_LEARNER, ETCD_ROLE_VOTER, ETCD_ROLE_EXTERNAL };
-enum etcd_state {
-	ETCD_STATE_NONE,
-	ETCD_STATE_UNKNOWN,
-	ETCD_STATE_DOWN,
-	ETCD_STATE_BEHIND,
-	ETCD_STATE_IN_SYNC
-};
 
 /* member_facts.site of a member whose confluent could deploy, but has no keys. */
 #define SITE_NONE "none"

@@ -30,58 +30,34 @@
 #include "status/stop_voters.h"
 #include "status/survivor.h"
 
-/* How a verdict is shown. Without any leader, a server that answers is not the one to be repaired. */
-static const enum etcd_state states[] = {
-	[SERVER_UNKNOWN] = ETCD_STATE_UNKNOWN,
-	[SERVER_DOWN] = ETCD_STATE_DOWN,
-	[SERVER_FOREIGN] = ETCD_STATE_DOWN,
-	[SERVER_DIVERGED] = ETCD_STATE_DOWN,
-	[SERVER_CUT_OFF] = ETCD_STATE_DOWN,
-	[SERVER_NO_LEADER] = ETCD_STATE_IN_SYNC,
-	[SERVER_BEHIND] = ETCD_STATE_BEHIND,
-	[SERVER_WORKS] = ETCD_STATE_IN_SYNC,
-};
-
-/* True: the voter works whatever its last poll says, because there would be no quorum otherwise. */
-static bool gather_quorum_proves(const struct facts *f, enum server_state verdict)
+/* Assesses a server, and counts it if it is one of facts.etcd.voters. */
+static struct server_assessment gather_assess(
+	struct facts *f, const struct server_verdict *verdict, struct server_circumstances c)
 {
-	return f->etcd.voters <= 2 && f->quorum && verdict != SERVER_DIVERGED;
-}
+	struct server_assessment assessment;
 
-/* Counts one of facts.etcd.voters, and returns its state. */
-static enum etcd_state gather_count_voter(struct gather *g, enum server_state verdict)
-{
-	struct etcd_facts *etcd = &g->facts.etcd;
-	enum etcd_state state = states[verdict];
-
-	if (gather_quorum_proves(&g->facts, verdict))
-		state = ETCD_STATE_IN_SYNC;
-	etcd->working += state >= ETCD_STATE_BEHIND;
-	etcd->unknown += state == ETCD_STATE_UNKNOWN;
-	return state;
+	c.voters = f->etcd.voters;
+	c.quorum = f->quorum;
+	assessment = server_verdict_assess(verdict, &c);
+	if (!c.learner) {
+		f->etcd.working += assessment.counted >= ETCD_STATE_BEHIND;
+		f->etcd.unknown += assessment.counted == ETCD_STATE_UNKNOWN;
+	}
+	return assessment;
 }
 
 static void gather_external_server(struct facts *f, const struct etcd_seen *seen)
 {
-	static const char *const words[] = {
-		[SERVER_UNKNOWN] = "unknown",
-		[SERVER_DOWN] = "down",
-		[SERVER_FOREIGN] = "of another cluster",
-		[SERVER_DIVERGED] = "diverged",
-		[SERVER_CUT_OFF] = "cut off",
-		[SERVER_NO_LEADER] = "no leader",
-		[SERVER_BEHIND] = "behind",
-		[SERVER_WORKS] = "in sync",
-	};
-	enum server_state state = seen->verdict.state;
+	const struct server_circumstances c = {.learner = seen->listed.learner};
+	const enum server_state state = gather_assess(f, &seen->verdict, c).state;
 
-	if (!seen->listed.learner && gather_quorum_proves(f, state))
-		state = SERVER_WORKS;
+	if (f->etcd.n_servers == ARRAY_SIZE(f->etcd.servers))
+		return;
 	f->etcd.servers[f->etcd.n_servers++] = (struct etcd_server_facts){
 		.name = seen->listed.name,
 		.url = seen->listed.client,
 		.role = seen->listed.learner ? "learner" : "voter",
-		.state = words[state],
+		.state = server_state_word(state),
 	};
 }
 
@@ -105,15 +81,11 @@ static void gather_external(struct gather *g)
 	f->etcd.voters = (unsigned)(n ? n : client.n);
 	for (size_t i = 0; i < n; i++)
 		f->etcd.voters -= seen[i].listed.learner;
-	for (size_t i = 0; i < n; i++) {
-		if (!seen[i].listed.learner)
-			gather_count_voter(g, seen[i].verdict.state);
-	}
-	for (size_t i = 0; i < n && i < ARRAY_SIZE(f->etcd.servers); i++)
+	for (size_t i = 0; i < n; i++)
 		gather_external_server(f, &seen[i]);
 	qsort(f->etcd.servers, f->etcd.n_servers, sizeof(*f->etcd.servers), gather_compare_servers);
 	for (size_t i = 0; !n && i < client.n; i++) {
-		gather_count_voter(g, SERVER_UNKNOWN);
+		gather_assess(f, &(struct server_verdict){0}, (struct server_circumstances){0});
 		f->etcd.servers[f->etcd.n_servers++] =
 			(struct etcd_server_facts){"", client.endpoints[i].url, "", "unknown"};
 	}
@@ -135,14 +107,10 @@ static bool gather_is_dead(const struct etcd_health *health, const struct etcd_r
 	return false;
 }
 
-/* An etcd that starts serves no client until there is a majority. So on a server that is up, silence does not show it down. */
-static bool gather_may_wait_for_quorum(
-	const struct gather *g, const char *host, const struct etcd_seen *seen)
+static bool gather_host_is_up(const struct gather *g, const char *host)
 {
 	const struct cluster *cluster = g->env->parts->cluster;
 
-	if (g->facts.quorum || seen->verdict.state != SERVER_DOWN || seen->answered_at)
-		return false;
 	if (text_eq(host, g->facts.name))
 		return cluster_etcd_runs(cluster) && !*cluster_trouble(cluster);
 	return survivor_probed(g->survivor, host) == SURVIVOR_ANSWERS;
@@ -159,15 +127,12 @@ static void gather_voters(struct gather *g, const struct etcd_members_record *me
 		struct member_facts *m = gather_find(g, one->host);
 		const struct etcd_seen *seen =
 			etcd_health_find(health_table(g->env->parts->health), one->id);
-		enum server_state verdict = stop_voters_state(g->env->parts, seen);
-		enum etcd_state state =
-			one->learner ? states[verdict] : gather_count_voter(g, verdict);
+		struct server_circumstances c = stop_voters_circumstances(g->env->parts, seen);
+		enum etcd_state state;
 
-		/* The finding for a learner that is down would say that it does not answer. */
-		if (one->learner && verdict == SERVER_DIVERGED)
-			state = ETCD_STATE_BEHIND;
-		if (gather_may_wait_for_quorum(g, one->host, seen))
-			state = ETCD_STATE_UNKNOWN;
+		c.learner = one->learner;
+		c.host_is_up = gather_host_is_up(g, one->host);
+		state = gather_assess(&g->facts, &seen->verdict, c).shown;
 		if (m) {
 			m->etcd_role = one->learner ? ETCD_ROLE_LEARNER : ETCD_ROLE_VOTER;
 			m->etcd_state = state;

@@ -77,40 +77,26 @@ static const struct roster_member *find_host(
 
 /* ---- states ---- */
 
-enum server_state stop_voters_state(const struct member_parts *parts, const struct etcd_seen *seen)
+struct server_circumstances stop_voters_circumstances(
+	const struct member_parts *parts, const struct etcd_seen *seen)
 {
 	const struct roster_member *host = find_host(parts, &seen->listed);
+	struct server_circumstances c = {
+		.answered_at = seen->answered_at,
+		.learner = seen->listed.learner,
+		.built_in = parts->cluster,
+		.quorum = member_quorum(parts->member),
+	};
 
-	/* etcd goes on without its agent, but only a later answer shows that. */
-	if (host && !host->is_active && member_quorum(parts->member) &&
-		seen->answered_at <= host->since)
-		return SERVER_DOWN;
-	return seen->verdict.state;
-}
-
-static const enum stopping_state states[] = {
-	[SERVER_UNKNOWN] = STOPPING_UNKNOWN,
-	[SERVER_DOWN] = STOPPING_DOWN,
-	[SERVER_FOREIGN] = STOPPING_FOREIGN,
-	[SERVER_DIVERGED] = STOPPING_DIVERGED,
-	[SERVER_CUT_OFF] = STOPPING_NO_LEADER,
-	[SERVER_NO_LEADER] = STOPPING_NO_LEADER,
-	[SERVER_BEHIND] = STOPPING_BEHIND,
-	[SERVER_WORKS] = STOPPING_WORKS,
-};
-
-/* A server of the built-in etcd that works now is no support if the leader is about to remove or restart it. */
-static void note_orders(const struct cluster *cluster, const struct roster_member *host,
-	struct stopping_etcd_member *m)
-{
 	if (!host)
-		m->state = STOPPING_UNKNOWN;
-	else if (text_eq(cluster_members(cluster)->restart, host->name))
-		m->state = STOPPING_RESTARTS;
+		return c;
+	c.host = host->is_active ? SERVER_HOST_ACTIVE : SERVER_HOST_OFFLINE;
+	c.host_since = host->since;
+	c.restarts = c.built_in && text_eq(cluster_members(parts->cluster)->restart, host->name);
+	return c;
 }
 
-/* cautious: a doubt counts against a server, as it must for a promise. For a warning only what is known counts. */
-static void gather(const struct runtime *rt, const struct member_parts *parts, bool cautious,
+static void gather(const struct runtime *rt, const struct member_parts *parts, bool promise,
 	const char *const *names, size_t n, struct stopping_etcd *ret)
 {
 	const struct etcd_seen *seen;
@@ -121,23 +107,19 @@ static void gather(const struct runtime *rt, const struct member_parts *parts, b
 		const struct roster_member *host = find_host(parts, &seen[i].listed);
 		struct stopping_etcd_member *m = &ret->at[i];
 		const char *name = host ? host->name : seen[i].listed.name;
+		struct server_circumstances c = stop_voters_circumstances(parts, &seen[i]);
+		struct server_assessment assessment;
 
 		snprintf(m->name, sizeof(m->name), "%s", *name ? name : "an unnamed server");
 		m->learner = seen[i].listed.learner;
 		if (ret->external)
 			snprintf(m->id, sizeof(m->id), "%" PRIx64, seen[i].listed.id);
 		m->unreached = seen[i].verdict.unreached;
-		m->state = states[stop_voters_state(parts, &seen[i])];
-		if (host && !host->is_active && (cautious || m->state == STOPPING_DOWN))
-			m->state = STOPPING_OFFLINE;
-		else if (cautious && parts->cluster && m->state == STOPPING_WORKS)
-			note_orders(parts->cluster, host, m);
-		else if (!cautious && m->state == STOPPING_UNKNOWN)
-			m->state = STOPPING_WORKS;
 		for (size_t k = 0; host && k < n; k++)
 			m->stops |= text_eq(names[k], host->name);
-		if (host && !m->stops && orders_stop(parts->orders, host->name))
-			m->state = STOPPING_HOLDS_STOP;
+		c.holds_stop = host && !m->stops && orders_stop(parts->orders, host->name);
+		assessment = server_verdict_assess(&seen[i].verdict, &c);
+		m->state = promise ? assessment.for_promise : assessment.for_warning;
 	}
 }
 

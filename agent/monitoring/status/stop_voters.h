@@ -14,8 +14,9 @@ struct etcd_seen;
 struct member_parts;
 struct runtime;
 
-/* Returns the published state of a server, or SERVER_DOWN if its member has gone offline since it last answered. */
-enum server_state stop_voters_state(const struct member_parts *parts, const struct etcd_seen *seen);
+/* Returns all but `voters`, `host_is_up` and `holds_stop`. */
+struct server_circumstances stop_voters_circumstances(
+	const struct member_parts *parts, const struct etcd_seen *seen);
 /* From the published verdicts. names: the members that are to be stopped. */
 void stop_voters_gather(const struct runtime *rt, const struct member_parts *parts,
 	const char *const *names, size_t n, struct stopping_etcd *ret);

@@ -201,6 +201,54 @@ START_TEST(only_a_connection_between_working_servers_is_missed)
 }
 END_TEST
 
+#define ACTIVE	.built_in = true, .host = SERVER_HOST_ACTIVE
+#define OFFLINE .built_in = true, .host = SERVER_HOST_OFFLINE, .host_since = 5
+
+static const struct {
+	enum server_state verdict;
+	struct server_circumstances circumstances;
+	enum etcd_state shown;
+	enum stopping_state promise, warning;
+} assessments[] = {
+	{SERVER_WORKS, {ACTIVE}, ETCD_STATE_IN_SYNC, STOPPING_WORKS, STOPPING_WORKS},
+	{SERVER_UNKNOWN, {ACTIVE}, ETCD_STATE_UNKNOWN, STOPPING_UNKNOWN, STOPPING_WORKS},
+	/* The last answer came before its member went, or afterwards. */
+	{SERVER_WORKS, {OFFLINE, .quorum = true, .answered_at = 4}, ETCD_STATE_DOWN,
+		STOPPING_OFFLINE, STOPPING_OFFLINE},
+	{SERVER_WORKS, {OFFLINE, .quorum = true, .answered_at = 6}, ETCD_STATE_IN_SYNC,
+		STOPPING_OFFLINE, STOPPING_WORKS},
+	/* Quorum proves that both of two voters work, but grants no stop. */
+	{SERVER_DOWN, {ACTIVE, .quorum = true, .voters = 2}, ETCD_STATE_IN_SYNC, STOPPING_DOWN,
+		STOPPING_DOWN},
+	{SERVER_DOWN, {ACTIVE, .quorum = true, .voters = 3}, ETCD_STATE_DOWN, STOPPING_DOWN,
+		STOPPING_DOWN},
+	{SERVER_DIVERGED, {ACTIVE, .quorum = true, .voters = 1}, ETCD_STATE_DOWN, STOPPING_DIVERGED,
+		STOPPING_DIVERGED},
+	{SERVER_DIVERGED, {ACTIVE, .learner = true}, ETCD_STATE_BEHIND, STOPPING_DIVERGED,
+		STOPPING_DIVERGED},
+	{SERVER_DOWN, {ACTIVE, .host_is_up = true}, ETCD_STATE_UNKNOWN, STOPPING_DOWN,
+		STOPPING_DOWN},
+	{SERVER_WORKS, {ACTIVE, .restarts = true}, ETCD_STATE_IN_SYNC, STOPPING_RESTARTS,
+		STOPPING_WORKS},
+	{SERVER_WORKS, {ACTIVE, .holds_stop = true}, ETCD_STATE_IN_SYNC, STOPPING_HOLDS_STOP,
+		STOPPING_HOLDS_STOP},
+	/* Only a server of an external etcd needs no member. */
+	{SERVER_WORKS, {.built_in = true}, ETCD_STATE_IN_SYNC, STOPPING_UNKNOWN, STOPPING_WORKS},
+	{SERVER_WORKS, {.built_in = false}, ETCD_STATE_IN_SYNC, STOPPING_WORKS, STOPPING_WORKS},
+};
+
+START_TEST(each_reader_gets_its_assessment)
+{
+	const struct server_verdict verdict = {.state = assessments[_i].verdict};
+	const struct server_assessment a =
+		server_verdict_assess(&verdict, &assessments[_i].circumstances);
+
+	ck_assert_int_eq(a.shown, assessments[_i].shown);
+	ck_assert_int_eq(a.for_promise, assessments[_i].promise);
+	ck_assert_int_eq(a.for_warning, assessments[_i].warning);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("server verdict");
@@ -217,6 +265,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_former_leader_is_behind_and_nobody_has_diverged);
 	tcase_add_test(t, reads_show_the_history_where_the_status_is_denied);
 	tcase_add_test(t, only_a_connection_between_working_servers_is_missed);
+	tcase_add_loop_test(t, each_reader_gets_its_assessment, 0, ARRAY_SIZE(assessments));
 	suite_add_tcase(s, t);
 	return s;
 }
