@@ -13,9 +13,11 @@ agent_libagent_a_SOURCES += \
 	%D%/outcome_watch.c %D%/outcome_watch.h \
 	%D%/outcomes.c %D%/outcomes.h \
 	%D%/program.c %D%/program.h \
+	%D%/program_session.c %D%/program_session.h \
 	%D%/relay.c %D%/relay.h \
 	%D%/serve.c %D%/serve.h \
 	%D%/session.c %D%/session.h \
 	%D%/setup.c %D%/setup.h \
 	%D%/supply.h \
-	%D%/tunnel.c %D%/tunnel.h
+	%D%/tunnel.c %D%/tunnel.h \
+	%D%/user_connect.c %D%/user_connect.h

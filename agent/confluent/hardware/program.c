@@ -13,13 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <pthread.h>
-#include <pwd.h>
 #include <string.h>
-#include <sys/fsuid.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/file.h"
@@ -27,7 +21,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "bridge/mirror.h"
+#include "hardware/program_session.h"
+#include "hardware/user_connect.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -101,57 +96,6 @@ struct program_early {
 	char body[];
 };
 
-/* ---- sessions ---- */
-
-/*
- * Connections that start a session. A start is logged when the program has the node: the relay repeats it ten times a second
- * until then.
- *
- * A console is refused, or ended, when another member manages its node. Once consoles are closed for lack of quorum, a new
- * one is refused. One that is
- * open, or that nodeconsole opens again, stays, so that it goes on by itself later, and its user is told why it is silent.
- *
- * Confluent is made to close a console by an empty or invalid console.method, as during a handover, and then reports the
- * attribute as wrong. That report is passed on only if it is true of the database.
- */
-
-/* Confluent clears the screen when it loses a console. */
-#define NOTICE_DELAY USEC_PER_SEC
-/* A handover takes less. */
-#define CLOSED_DELAY (3 * USEC_PER_SEC)
-
-#define NO_QUORUM "no quorum: consoles are closed until it is restored (collective show)"
-#define CLOSED	  "the node's manager has closed its consoles for now (collective status)"
-#define NO_METHOD "[The console.method attribute for this node is not configured"
-#define ELSEWHERE "another member manages the node"
-
-struct program_session {
-	char *node; /* NULL: it is no console */
-	bool started;
-	bool silent;	/* for lack of quorum */
-	bool connected; /* confluent is, to the node */
-	struct loop_timer *notice;
-};
-
-static enum program_console session_judge(const struct program *program, const char *node)
-{
-	if (!node || !program->observer.console)
-		return PROGRAM_CONSOLE_HERE;
-	return program->observer.console(node, program->observer.arg);
-}
-
-/* NODE of /nodes/NODE/console/…; NULL for any other path. */
-static char *session_console_node(const char *path)
-{
-	const char *node = text_after(path, "/nodes/");
-	size_t len;
-
-	if (!node)
-		node = text_after(path, "/noderange/");
-	len = node ? strcspn(node, "/") : 0;
-	return len && text_starts(node + len, "/console/") ? xstrndup(node, len) : NULL;
-}
-
 /* Gives the frame to the connection's user. False: the connection was freed, or has failed. */
 static bool program_conn_pass(struct program_conn *c, const struct frame *frame)
 {
@@ -162,16 +106,6 @@ static bool program_conn_pass(struct program_conn *c, const struct frame *frame)
 		return !c->failed;
 	free(c);
 	return false;
-}
-
-static void session_on_notice(void *arg)
-{
-	struct program_conn *c = arg;
-	const char *text = c->session->silent ? "\r\n[" NO_QUORUM "]\r\n" : "\r\n[" CLOSED "]\r\n";
-	const struct frame frame = {.type = FRAME_TEXT, .body = text, .len = strlen(text)};
-
-	if (!c->failed)
-		program_conn_pass(c, &frame);
 }
 
 /* `closed` is called from the loop. */
@@ -185,102 +119,33 @@ static void program_conn_fail(struct program_conn *c, int rc, const char *why)
 	loop_timer_after(c->timer, 0);
 }
 
-static void session_update(struct program_conn *c)
-{
-	struct program_session *session = c->session;
-	enum program_console console = session_judge(c->program, session->node);
-	bool silent = console == PROGRAM_CONSOLE_NO_QUORUM;
+/* ---- sessions ---- */
 
-	if (console == PROGRAM_CONSOLE_ELSEWHERE)
-		program_conn_fail(c, -EREMOTE, ELSEWHERE);
-	if (!session->started || silent == session->silent)
-		return;
-	session->silent = silent;
-	loop_timer_at(
-		session->notice, silent ? loop_now(c->program->loop) + NOTICE_DELAY : USEC_NEVER);
+static void program_conn_on_notice(const struct frame *frame, void *arg)
+{
+	struct program_conn *c = arg;
+
+	if (!c->failed)
+		program_conn_pass(c, frame);
 }
 
-/* NULL is fine */
-static void program_session_free(struct program_session *session)
+static void program_conn_on_node_lost(const char *why, void *arg)
 {
-	if (!session)
-		return;
-	loop_timer_free(session->notice);
-	free(session->node);
-	free(session);
+	program_conn_fail(arg, -EREMOTE, why);
 }
 
-/* Before a `start` is sent. */
-static MUST_CHECK int program_session_start(
+static int program_conn_start_session(
 	struct program_conn *c, const struct envelope *e, struct err *err)
 {
-	CLEANUP(freep) char *node = session_console_node(e->path);
-	enum program_console console = session_judge(c->program, node);
+	const struct program_session_config config = {
+		.loop = c->program->loop,
+		.observer = &c->program->observer,
+		.notice = program_conn_on_notice,
+		.lost = program_conn_on_node_lost,
+		.arg = c,
+	};
 
-	if (console == PROGRAM_CONSOLE_ELSEWHERE)
-		return err_set(err, -EREMOTE, ELSEWHERE);
-	if (console == PROGRAM_CONSOLE_NO_QUORUM && !json_get(e->body, "skipreplay"))
-		return err_set(err, -EAGAIN, NO_QUORUM);
-	program_session_free(c->session);
-	c->session = xcalloc(1, sizeof(*c->session));
-	c->session->node = TAKE(node);
-	c->session->notice = loop_timer_new(c->program->loop, "console", session_on_notice, c);
-	return 0;
-}
-
-/* With each frame of the program. */
-static void program_session_answered(struct program_conn *c, const struct frame *frame)
-{
-	CLEANUP(json_freep) json *answer = NULL;
-	int64_t code = 0;
-
-	if (!c->session || c->session->started)
-		return;
-	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &answer, NULL) == 0)
-		(void)!json_i64(answer, "errorcode", &code, NULL);
-	c->session->started = true;
-	if (code)
-		program_session_free(TAKE(c->session));
-	else
-		session_update(c);
-}
-
-static bool session_reports_no_method(const struct frame *frame)
-{
-	/* while confluent has no leader, the report is empty */
-	static const char empty[] = "\033[1;1H[]";
-
-	return memmem(frame->body, frame->len, NO_METHOD, strlen(NO_METHOD)) ||
-	       memmem(frame->body, frame->len, MIRROR_CLOSED, strlen(MIRROR_CLOSED)) ||
-	       memmem(frame->body, frame->len, empty, strlen(empty));
-}
-
-/* True: the frame would mislead the user of the console. */
-static bool program_session_hides(struct program_conn *c, const struct frame *frame)
-{
-	struct program_session *session = c->session;
-	CLEANUP(json_freep) json *message = NULL;
-	const char *state;
-
-	if (!session || !session->node)
-		return false;
-	if (frame->type == FRAME_JSON) {
-		if (json_parse(frame->body, frame->len, &message, NULL) < 0 ||
-			json_str(message, "connectstate", &state, NULL) < 0)
-			return false;
-		session->connected = text_eq(state, "connected");
-		if (!session->silent && !text_eq(state, "unconnected"))
-			loop_timer_at(session->notice, USEC_NEVER);
-		return text_eq(json_text(json_get(message, "error")), "misconfigured") &&
-		       session_judge(c->program, session->node) != PROGRAM_CONSOLE_NO_METHOD;
-	}
-	/* a node may print these words, too */
-	if (session->connected || !session_reports_no_method(frame) ||
-		session_judge(c->program, session->node) == PROGRAM_CONSOLE_NO_METHOD)
-		return false;
-	if (!session->silent)
-		loop_timer_after(session->notice, CLOSED_DELAY);
-	return true;
+	return program_session_start(&c->session, &config, e, err);
 }
 
 void program_consoles_changed(struct program *program)
@@ -289,85 +154,14 @@ void program_consoles_changed(struct program *program)
 
 	list_foreach (c, &program->conns, link) {
 		if (c->session)
-			session_update(c);
+			program_session_update(c->session);
 	}
 }
 
 /* ---- connecting as a user ---- */
 
-/*
- * Connects to confluent as the client's user. Confluent takes the user from SO_PEERCRED, which has the effective uid of
- * the thread that has called connect(). A worker thread changes its own for that call, so the other threads keep their
- * credentials, and the main thread its PR_SET_PDEATHSIG.
- */
-
 /* An earlier confluent opens a named file for everybody. */
 #define CHECKS_ACCESS "3.15.6"
-
-struct attempt {
-	struct program_conn *conn; /* for the loop only */
-	char *user;
-	char *socket;
-	int fd;
-};
-
-/* The C library's function would change all threads. */
-static long thread_set_euid(uid_t uid)
-{
-#ifdef SYS_setresuid32
-	return syscall(SYS_setresuid32, -1L, (long)uid, -1L);
-#else
-	return syscall(SYS_setresuid, -1L, (long)uid, -1L);
-#endif
-}
-
-static int attempt_connect(struct attempt *a, uid_t uid, struct err *err)
-{
-	uid_t own = geteuid();
-	int dumpable = prctl(PR_GET_DUMPABLE);
-
-	if (thread_set_euid(uid) < 0)
-		return err_set(err, -EPERM, "collectived there lacks CAP_SETUID or setresuid()");
-	/* the socket may be closed to the user */
-	(void)setfsuid(own);
-	a->fd = net_connect_unix(a->socket, err);
-	if (thread_set_euid(own) < 0)
-		abort();
-	/* each change of a uid has set this to fs.suid_dumpable, for the whole process */
-	(void)prctl(PR_SET_DUMPABLE, dumpable == 1);
-	return a->fd < 0 ? a->fd : 0;
-}
-
-/* -EPERM: it can't be done as this user. */
-static int attempt_run(void *data, struct err *err)
-{
-	static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
-	struct attempt *a = data;
-	struct passwd entry, *found = NULL;
-	char space[16384];
-	int rc = getpwnam_r(a->user, &entry, space, sizeof(space), &found);
-
-	/* Without sssd, the source sss reports a missing account as ENOENT. */
-	if (rc != 0 && rc != ENOENT)
-		return err_set(err, -EPERM, "name service lookup failed there");
-	if (!found || entry.pw_uid == 0)
-		return err_set(err, -EPERM, "you have no account there");
-	/* The threads take turns, because each one restores the process's PR_SET_DUMPABLE. */
-	pthread_mutex_lock(&turn);
-	rc = attempt_connect(a, entry.pw_uid, err);
-	pthread_mutex_unlock(&turn);
-	return rc;
-}
-
-static void attempt_free(void *data)
-{
-	struct attempt *a = data;
-
-	descriptor_close(a->fd);
-	free(a->user);
-	free(a->socket);
-	free(a);
-}
 
 static void program_conn_connected(struct program_conn *c, int rc, struct err *err);
 
@@ -389,24 +183,23 @@ static void program_user_give_up(struct program_conn *c, const char *why)
 	loop_timer_after(c->timer, 0);
 }
 
-static void attempt_on_done(int rc, const char *why, void *arg)
+static void program_user_on_connected(int fd, const char *why, void *arg)
 {
-	struct attempt *a = arg;
-	struct program_conn *c = a->conn;
+	struct program_conn *c = arg;
 	struct err err = {""};
 
 	c->job = NULL;
-	if (c->failed)
+	if (c->failed) {
+		descriptor_close(fd);
 		return;
-	loop_timer_at(c->timer, USEC_NEVER);
-	if (rc == -EPERM) {
-		program_user_give_up(c, why);
-	} else if (rc < 0) {
-		program_conn_connected(c, err_set(&err, rc, "%s", why), &err);
-	} else {
-		program_conn_connected(c, a->fd, &err);
-		a->fd = -1;
 	}
+	loop_timer_at(c->timer, USEC_NEVER);
+	if (fd == -EPERM)
+		program_user_give_up(c, why);
+	else if (fd < 0)
+		program_conn_connected(c, err_set(&err, fd, "%s", why), &err);
+	else
+		program_conn_connected(c, fd, &err);
 }
 
 static void program_user_connect(struct program_conn *c)
@@ -414,7 +207,6 @@ static void program_user_connect(struct program_conn *c)
 	struct program *program = c->program;
 	struct err err = {""};
 	struct worker *worker;
-	struct attempt *a;
 
 	if (!program->observer.follows) {
 		program_user_give_up(
@@ -426,9 +218,8 @@ static void program_user_connect(struct program_conn *c)
 	} else if (worker_pool_get(program->workers, c->client.user, &worker, &err) < 0) {
 		program_user_give_up(c, err.text);
 	} else {
-		a = xcalloc(1, sizeof(*a));
-		*a = (struct attempt){c, xstrdup(c->client.user), xstrdup(program->socket), -1};
-		c->job = worker_submit(worker, attempt_run, a, attempt_free, attempt_on_done, a);
+		c->job = user_connect(
+			worker, c->client.user, program->socket, program_user_on_connected, c);
 		loop_timer_after(c->timer, PROGRAM_SILENCE);
 	}
 }
@@ -847,8 +638,8 @@ static bool program_conn_deliver(struct program_conn *c, const struct frame *fra
 	}
 	if (c->path && c->program->observer.answered)
 		c->program->observer.answered(c->path, frame, c->program->observer.arg);
-	program_session_answered(c, frame);
-	return program_session_hides(c, frame) || program_conn_pass(c, frame);
+	program_session_answered(&c->session, frame);
+	return program_session_hides(c->session, frame) || program_conn_pass(c, frame);
 }
 
 static void program_conn_on_readable(struct buf *received, void *arg)
@@ -1016,7 +807,7 @@ static int program_conn_check(
 	if (text_eq(e.operation, "stop"))
 		program_session_free(TAKE(c->session));
 	if (text_eq(e.operation, "start"))
-		rc = program_session_start(c, &e, err);
+		rc = program_conn_start_session(c, &e, err);
 	if (c->client.borrows)
 		rc = c->program->observer.check_borrowing(err, c->program->observer.arg);
 	if (rc < 0)

@@ -19,7 +19,7 @@
 
 struct respondent {
 	struct inquiry *inquiry;
-	struct survivor *of;
+	struct survey_member *of;
 	const struct etcd_record_member *etcd; /* NULL: it is no member of etcd */
 };
 
@@ -69,7 +69,7 @@ static void inquiry_on_state(int rc, const char *why, const struct peers_state *
 {
 	struct fanout_question *q = arg;
 	const struct respondent *r = q->arg;
-	struct survivor *one = r->of;
+	struct survey_member *one = r->of;
 
 	one->answers = rc == 0;
 	if (rc == -EREMOTEIO)

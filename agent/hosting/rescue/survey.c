@@ -8,14 +8,14 @@
 
 #define NAMES_MAX 1024
 
-bool survivor_is_lost(const struct survivor *one)
+bool survey_member_is_lost(const struct survey_member *one)
 {
 	return one->role != ROLE_NONE && !one->answers;
 }
 
 static bool is_lost(const struct survey *s, size_t i)
 {
-	return survivor_is_lost(&s->at[i]);
+	return survey_member_is_lost(&s->at[i]);
 }
 
 /* "mgt1, mgt2" */
@@ -34,14 +34,14 @@ static void survey_names(
 
 static bool can_vote(const struct survey *s, size_t i)
 {
-	const struct survivor *one = &s->at[i];
+	const struct survey_member *one = &s->at[i];
 
 	return one->answers && one->state.data && one->role == ROLE_VOTER &&
 	       one->state.epoch == s->at[0].state.epoch;
 }
 
 /* The data of an etcd that was given up are of another history. */
-static bool is_present(const struct survey *s, const struct survivor *one)
+static bool is_present(const struct survey *s, const struct survey_member *one)
 {
 	return one->answers && one->state.epoch == s->at[0].state.epoch;
 }
@@ -56,11 +56,11 @@ struct survey_source survey_newest(const struct survey *s)
 {
 	struct survey_source best = {NULL}, guessed = {NULL};
 
-	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
 		if (is_present(s, one) && one->verified)
 			prefer(&best, (struct survey_source){one, NULL, one->state.revision});
 	}
-	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
 		const struct peers_state *state = &one->state;
 
 		if (is_present(s, one))
@@ -70,11 +70,11 @@ struct survey_source survey_newest(const struct survey *s)
 	return best.on ? best : guessed;
 }
 
-const struct survivor *survey_unverified(const struct survey *s)
+const struct survey_member *survey_unverified(const struct survey *s)
 {
 	struct survey_source best = {.revision = survey_newest(s).revision};
 
-	for (const struct survivor *one = s->at; one < s->at + s->n; one++) {
+	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
 		if (is_present(s, one) && !one->verified && one->state.disk_busy)
 			return one;
 		if (is_present(s, one) && !one->verified && one->state.data)
@@ -92,7 +92,7 @@ static struct tally survey_count(const struct survey *s)
 	struct tally tally = {.voters = s->deleted};
 
 	for (size_t i = 0; i < s->n; i++) {
-		const struct survivor *one = &s->at[i];
+		const struct survey_member *one = &s->at[i];
 
 		tally.voters += one->role == ROLE_VOTER;
 		tally.there += can_vote(s, i);
@@ -116,7 +116,7 @@ int survey_check(const struct survey *s, struct err *err)
 	char names[NAMES_MAX];
 
 	for (size_t i = 0; i < s->n; i++) {
-		const struct survivor *one = &s->at[i];
+		const struct survey_member *one = &s->at[i];
 
 		if (one->answers && one->state.epoch > s->at[0].state.epoch)
 			return err_set(err, -EPERM,
@@ -141,7 +141,7 @@ int survey_check_lost(const struct survey *s, const json *named, struct err *err
 	const json *it;
 
 	for (size_t i = 0; i < s->n; i++) {
-		if (!survivor_is_lost(&s->at[i]))
+		if (!survey_member_is_lost(&s->at[i]))
 			continue;
 		lost++;
 		json_foreach (it, named) {

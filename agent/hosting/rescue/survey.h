@@ -8,11 +8,11 @@
 #include "wire/json.h"
 
 /* In etcd; ROLE_NONE: it is no member of etcd. */
-enum survivor_role { ROLE_NONE, ROLE_LEARNER, ROLE_VOTER };
+enum survey_role { ROLE_NONE, ROLE_LEARNER, ROLE_VOTER };
 
-struct survivor {
+struct survey_member {
 	char name[NAME_MAX_LEN + 1];
-	enum survivor_role role;
+	enum survey_role role;
 	bool answers;
 	char refusal[200]; /* why it has refused to answer; "": it has not */
 	struct peers_state state;
@@ -20,24 +20,24 @@ struct survivor {
 };
 
 struct survey {
-	struct survivor *at; /* the first one is this server */
+	struct survey_member *at; /* the first one is this server */
 	size_t n;
 	unsigned deleted; /* voters on servers that are no members any more */
 };
 
 /* A database, a snapshot or archived data on one of the members. */
 struct survey_source {
-	const struct survivor *on; /* NULL: there are no data */
-	const char *file;	   /* NULL: its database */
+	const struct survey_member *on; /* NULL: there are no data */
+	const char *file;		/* NULL: its database */
 	int64_t revision;
 };
 
 /* True: it is a member of etcd and does not answer. */
-bool survivor_is_lost(const struct survivor *one);
+bool survey_member_is_lost(const struct survey_member *one);
 /* The newest data of the present etcd cluster. Of equal ones a database comes before a file, and this server before others. */
 struct survey_source survey_newest(const struct survey *s);
 /* A member of release 0.2.0 that claims newer data than that, which could not be verified; NULL: none. */
-const struct survivor *survey_unverified(const struct survey *s);
+const struct survey_member *survey_unverified(const struct survey *s);
 /* -EPERM: the collective can recover without a rescue. */
 int survey_check(const struct survey *s, struct err *err) MUST_CHECK;
 /* -EINVAL: the array `named` does not consist of exactly the names of the lost members. */

@@ -30,6 +30,7 @@
 #include "etcd/client.h"
 #include "etcd/txn.h"
 #include "failover/env.h"
+#include "failover/history_upkeep.h"
 #include "failover/node_scan.h"
 #include "failover/outlook.h"
 #include "failover/summary.h"
@@ -126,11 +127,7 @@ struct failover_executor {
 	/* the order to rebalance as this member wrote it last; the copy may not have it yet */
 	int64_t order_mod, order_left;
 	struct etcd_call *order_call;
-	/* shortening history, and adding to it who went and returned */
-	uint64_t presence_changes; /* roster_changes() when nothing was left to add; 0: unknown */
-	struct etcd_call *prune_call;
-	int64_t pruned;
-	usec_t prune_at;
+	struct history_upkeep *upkeep;
 	/* as they are in the log */
 	size_t logged_orphans;
 	size_t logged_invalid;	/* nodes whose candidates can't be used */
@@ -144,8 +141,6 @@ struct failover_executor {
 #define SUMMARY_SHARE  20
 /* How long one turn of the loop may take. */
 #define SLICE (4 * USEC_PER_MSEC)
-/* How many entries of history one transaction may add or remove, and the delay after a failure. */
-#define PRUNE_MAX 100
 /* The delay after a failed call, such as the removal of an order to rebalance. */
 #define TRY_AGAIN (2 * USEC_PER_SEC)
 
@@ -160,11 +155,8 @@ static const struct db *executor_db(const struct failover_executor *ex)
 
 /*
  * The reason of a failover for the history. The planner only knows that a manager is not active; earlier entries say
- * whether an administrator has caused that. Also the entries about members that went and returned.
+ * whether an administrator has caused that.
  */
-
-/* A member that this agent has never seen active may be joining or starting; after this time it counts as offline. */
-#define UNSEEN_MAX (60 * USEC_PER_SEC)
 
 enum absence { ABSENCE_DELETED, ABSENCE_RESCUE, ABSENCE_SHUTDOWN, ABSENCE_OTHER };
 
@@ -267,66 +259,6 @@ static char *executor_why_gone(const struct failover_env *env, const struct exec
 		rc = buf_printf(&b, "; the nodes were assigned when %s", restore);
 	}
 	return xstrdup(rc < 0 ? "several members" : buf_cstr(&b));
-}
-
-/* Why an administrator intended that this member is absent, as a reason for the history; NULL: nobody did. */
-static const char *executor_planned(const struct failover_env *env, const struct roster_member *m)
-{
-	if (history_shutdown(env->history, m))
-		return "it was shut down";
-	return orders_drain(env->orders, m->name) ? "its lease ended while it was drained" : NULL;
-}
-
-static void presence_put(const struct failover_env *env, struct etcd_txn *txn,
-	const struct roster_member *m, bool returned)
-{
-	const char *planned = m->is_active ? NULL : executor_planned(env, m);
-	struct history_spec spec = {
-		.kind = HISTORY_RETURNED, .by = member_name(env->member), .member = m->name};
-	struct history_entry *entry;
-
-	if (!returned) {
-		spec.kind = HISTORY_OFFLINE;
-		spec.reason = planned ? planned : "its lease ended";
-	}
-	entry = history_entry_new(&spec);
-	entry->planned = planned != NULL;
-	history_put(txn, member_prefix(env->member), entry);
-	history_release(entry);
-}
-
-/* Adds at most max entries for members whose going or return the history lacks, and returns their number.
- * It compares states, not events, so a new leader adds what the former one could not. */
-static size_t executor_put_presence(struct failover_executor *ex, struct etcd_txn *txn, size_t max)
-{
-	const struct roster *roster = member_roster(ex->env->member);
-	const struct roster_member *list[ROSTER_MAX];
-	size_t n = 0, members;
-	bool undecided = false;
-
-	if (ex->presence_changes == roster_changes(roster))
-		return 0;
-	members = roster_list(roster, 0, NULL, list, ROSTER_MAX);
-	for (size_t i = 0; members > 1 && i < MIN(members, (size_t)ROSTER_MAX) && n < max; i++) {
-		const struct roster_member *m = list[i];
-		bool offline;
-		int64_t recorded = history_presence(ex->env->history, m->name, &offline);
-		/* It went and returned while nobody could record that; its return follows in the next transaction. */
-		bool missed = m->is_active && m->was_seen && recorded < m->active.create_rev;
-
-		if (m->is_active != offline && !missed)
-			continue;
-		if (!m->is_active && !m->was_seen &&
-			loop_now(ex->env->rt->loop) - m->since < UNSEEN_MAX) {
-			undecided = true;
-			continue;
-		}
-		presence_put(ex->env, txn, m, offline);
-		undecided |= m->is_active && !offline;
-		n++;
-	}
-	ex->presence_changes = undecided || n == max ? 0 : roster_changes(roster);
-	return n;
 }
 
 /* ---- what is new in the last scan, for the log of the leader ---- */
@@ -586,7 +518,7 @@ static char *executor_reason_of(const struct failover_executor *ex,
 	const struct executor_tally *tally, enum planner_cause cause)
 {
 	const struct order *order = orders_rebalance(ex->env->orders);
-	struct buf b = BUF_INIT(HISTORY_REASON_MAX);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(HISTORY_REASON_MAX);
 	size_t n = 0;
 	int rc = 0;
 
@@ -613,7 +545,7 @@ static char *executor_reason_of(const struct failover_executor *ex,
 		if (rc == 0 && drain && *drain->reason)
 			rc = buf_printf(&b, ": %.100s", drain->reason);
 	}
-	return rc < 0 ? xstrdup("several members") : buf_take(&b);
+	return xstrdup(rc < 0 ? "several members" : buf_cstr(&b));
 }
 
 /* Who ordered the moves; "several": more than one person did. */
@@ -852,7 +784,7 @@ static void executor_count_failover(struct failover_executor *ex, const char *fr
 	usec_t began = manager && !manager->is_active ? manager->since : ex->plan.began;
 
 	histogram_add(&ex->totals.failovers, loop_now(ex->env->rt->loop) - began);
-	if (manager && manager->present && !executor_planned(ex->env, manager))
+	if (manager && manager->present && !history_upkeep_planned(ex->env, manager))
 		ex->totals.unplanned++;
 }
 
@@ -1152,47 +1084,6 @@ static void executor_send_batch(struct failover_executor *ex, const struct failo
 	writer_slot_commit(slot->slot, txn, executor_on_batch, slot);
 }
 
-/* ---- upkeep of the history: old entries, and members that went or returned ---- */
-
-static void executor_on_pruned(const struct etcd_result *result, void *arg)
-{
-	struct failover_executor *ex = arg;
-	bool done = result->outcome == ETCD_OK;
-
-	ex->prune_call = NULL;
-	loop_timer_after(ex->timer, 0);
-	ex->pruned = done ? result->reply->header.revision : 0;
-	ex->prune_at = usec_add(loop_now(ex->env->rt->loop), done ? 0 : TRY_AGAIN);
-	if (done)
-		member_expect(ex->env->member, ex->pruned);
-	else
-		ex->presence_changes = 0;
-}
-
-static void executor_prune(struct failover_executor *ex, const struct failover_view *view)
-{
-	static const struct etcd_call_options options = {.pool = "mover"};
-	const char *prefix = member_prefix(ex->env->member);
-	const char *writer = view->acting ? NULL : ex->env->rt->identity->name;
-	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
-	size_t n = 0, max;
-
-	if (ex->prune_call || !view->live || view->revision < ex->pruned ||
-		loop_now(ex->env->rt->loop) < ex->prune_at)
-		return;
-	txn = etcd_txn_new();
-	max = etcd_items_max(member_etcd(ex->env->member), PRUNE_MAX);
-	if (view->acting)
-		n = executor_put_presence(ex, txn, max);
-	else
-		ex->presence_changes = 0;
-	if (history_overflows(ex->env->history, writer))
-		n += history_prune(ex->env->history, writer, txn, prefix, max - n);
-	if (n && txn_fence(txn, ex->env->member, writer ? FENCE_MEMBER : FENCE_LEADER).may_write)
-		ex->prune_call = etcd_commit(
-			member_etcd(ex->env->member), txn, &options, executor_on_pruned, ex);
-}
-
 /* ---- scans for the summary ---- */
 
 /* Another scan would find the same as the last one: nothing. So renewals and pulses cause none. */
@@ -1262,7 +1153,7 @@ static void executor_update(void *arg)
 	failover_progress(ex->core, &done, &all);
 	if (done == all)
 		executor_plan_log(ex);
-	executor_prune(ex, &view);
+	history_upkeep_update(ex->upkeep, &view);
 	wakeup = late ? now : failover_wakeup(ex->core);
 	wakeup = usec_min(wakeup, executor_scan_for_summary(ex, &view));
 	loop_timer_at(ex->timer, usec_min(wakeup, outlook_update(ex->outlook, ex->serial)));
@@ -1303,6 +1194,7 @@ struct failover_executor *failover_executor_new(const struct failover_env *env)
 	ex->over_limit_report = report_new(env->rt->loop, "failover", 0);
 	ex->timer = loop_timer_new(env->rt->loop, "failover", executor_update, ex);
 	ex->core = failover_new(random_u64(), loop_now(env->rt->loop), executor_on_moved, ex);
+	ex->upkeep = history_upkeep_new(env, ex->timer);
 	ex->outlook = outlook_new(env, executor_update, ex);
 	for (unsigned i = 0; i < FAILOVER_SLOTS; i++) {
 		CLEANUP(freep)
@@ -1331,7 +1223,7 @@ void failover_executor_free(struct failover_executor *ex)
 	for (unsigned i = 0; i < FAILOVER_SLOTS; i++)
 		writer_slot_free(ex->slots[i].slot);
 	etcd_cancel(ex->order_call);
-	etcd_cancel(ex->prune_call);
+	history_upkeep_free(ex->upkeep);
 	failover_free(ex->core);
 	report_free(ex->orphans_report);
 	report_free(ex->invalid_report);

@@ -1,6 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/env.h \
 	%D%/executor.c %D%/executor.h \
+	%D%/history_upkeep.c %D%/history_upkeep.h \
 	%D%/node_scan.c %D%/node_scan.h \
 	%D%/outlook.c %D%/outlook.h \
 	%D%/summary.c %D%/summary.h

@@ -47,7 +47,7 @@ char *firewall_command(const char *name, const struct conf *conf, int member_por
 	const int ports[] = {member_port, conf->etcd.client_port, conf->etcd.peer_port, port};
 	bool other = port && port != ports[0] && port != ports[1] && port != ports[2];
 	size_t n = ARRAY_SIZE(ports) - !other;
-	struct buf b = BUF_INIT(COMMAND_MAX);
+	CLEANUP(buf_done) struct buf b = BUF_INIT(COMMAND_MAX);
 	size_t i = 0;
 	int rc;
 
@@ -62,5 +62,5 @@ char *firewall_command(const char *name, const struct conf *conf, int member_por
 			firewalls[i].before, ports[k], firewalls[i].after);
 	if (rc == 0)
 		rc = buf_str(&b, firewalls[i].end);
-	return rc == 0 ? buf_take(&b) : xstrdup("");
+	return xstrdup(rc == 0 ? buf_cstr(&b) : "");
 }

@@ -24,7 +24,7 @@
 #include "status/share.h"
 
 struct surveyed {
-	struct survey *survey;
+	struct check_survey *survey;
 	char name[NAME_MAX_LEN + 1];
 	bool active;
 	json *report; /* the answer to the first question; NULL: see error */
@@ -33,7 +33,7 @@ struct surveyed {
 	size_t variant; /* that it is asked about, after the first round */
 };
 
-struct survey {
+struct check_survey {
 	struct check *check;
 	unsigned seconds;
 	usec_t begun;
@@ -45,7 +45,7 @@ struct survey {
 	struct loop_defer *slice;
 	struct differences *differences;
 	struct pending *pending;
-	survey_done_fn *done;
+	check_survey_done_fn *done;
 	void *arg;
 };
 
@@ -91,7 +91,7 @@ static const char *or_empty(const char *text)
 	return text ? text : "";
 }
 
-static const struct surveyed *survey_find(const struct survey *s, const char *name)
+static const struct surveyed *survey_find(const struct check_survey *s, const char *name)
 {
 	for (size_t i = 0; i < s->n; i++) {
 		if (text_eq(s->members[i].name, name))
@@ -102,7 +102,7 @@ static const struct surveyed *survey_find(const struct survey *s, const char *na
 
 /* One that has not answered the survey is a finding already. */
 static void judge_connections(
-	const struct survey *s, const struct surveyed *m, struct findings *list)
+	const struct check_survey *s, const struct surveyed *m, struct findings *list)
 {
 	CLEANUP(buf_done) struct buf detail = BUF_INIT(512);
 	const struct member *member = check_env(s->check)->parts->member;
@@ -129,7 +129,8 @@ static void judge_connections(
 	}
 }
 
-static void judge_member(const struct survey *s, const struct surveyed *m, struct findings *list)
+static void judge_member(
+	const struct check_survey *s, const struct surveyed *m, struct findings *list)
 {
 	const char *details[FINDING_ROWS] = {NULL};
 	size_t before = list->n;
@@ -152,7 +153,7 @@ static void judge_member(const struct survey *s, const struct surveyed *m, struc
 			findings_is_silenced(report_text(m->report, "silence"), list->at[i].id);
 }
 
-static void judge_versions(const struct survey *s, struct findings *list)
+static void judge_versions(const struct check_survey *s, struct findings *list)
 {
 	CLEANUP(freep) struct member_facts *members = xcalloc(s->n, sizeof(*members));
 	const struct facts facts = {.members = members, .n_members = s->n};
@@ -165,7 +166,7 @@ static void judge_versions(const struct survey *s, struct findings *list)
 	finding_rows[FINDING_VERSIONS].decide(&facts, FINDING_VERSIONS, list);
 }
 
-static void judge_all(const struct survey *s, struct findings *list)
+static void judge_all(const struct check_survey *s, struct findings *list)
 {
 	const struct check_env *env = check_env(s->check);
 	const struct member *member = env->parts->member;
@@ -196,7 +197,7 @@ static bool finding_counts(const struct finding *f)
 }
 
 /* NULL: the test applies. */
-static const char *test_skipped(const struct survey *s, const struct test *test)
+static const char *test_skipped(const struct check_survey *s, const struct test *test)
 {
 	bool confluent = false;
 
@@ -211,8 +212,8 @@ static const char *test_skipped(const struct survey *s, const struct test *test)
 	return test->needs == NEEDS_CONFLUENT || s->deploys ? NULL : "the site does not deploy";
 }
 
-static void answer_add_test(
-	json *results, const struct survey *s, const struct test *test, const struct findings *list)
+static void answer_add_test(json *results, const struct check_survey *s, const struct test *test,
+	const struct findings *list)
 {
 	json *object = json_add(results, json_new_object());
 	const char *skipped = test_skipped(s, test);
@@ -256,7 +257,7 @@ static void answer_add_member(json *members, const struct surveyed *m)
 }
 
 /* The answer of the operation; new. */
-static json *survey_judge(const struct survey *s)
+static json *survey_judge(const struct check_survey *s)
 {
 	CLEANUP(findings_done) struct findings list = {0};
 	json *answer = json_new_object(), *array;
@@ -368,7 +369,7 @@ static void question_ask(struct surveyed *m, const json *question)
 static void survey_end_round(void *arg);
 
 /* Begins a round of n questions, and returns the question; new. Takes folders. */
-static json *survey_begin_round(struct survey *s, size_t n, json *folders)
+static json *survey_begin_round(struct check_survey *s, size_t n, json *folders)
 {
 	const struct member *member = check_env(s->check)->parts->member;
 	json *question = json_new_object();
@@ -394,7 +395,7 @@ static json *survey_begin_round(struct survey *s, size_t n, json *folders)
 	return question;
 }
 
-static void survey_ask_variants(struct survey *s, json *folders)
+static void survey_ask_variants(struct check_survey *s, json *folders)
 {
 	size_t n = differences_variants(s->differences);
 	CLEANUP(json_freep) json *question = survey_begin_round(s, n, folders);
@@ -410,7 +411,7 @@ static void survey_ask_variants(struct survey *s, json *folders)
 }
 
 /* A member with neither confluent nor its folder only keeps the database. */
-static void survey_take_reports(struct survey *s)
+static void survey_take_reports(struct check_survey *s)
 {
 	for (size_t i = 0; i < s->n; i++)
 		s->deploys |= report_flag(s->members[i].report, "deploys");
@@ -430,7 +431,7 @@ static void survey_take_reports(struct survey *s)
 
 static void survey_end_round(void *arg)
 {
-	struct survey *s = arg;
+	struct check_survey *s = arg;
 	struct loop *loop = check_env(s->check)->rt->loop;
 	const struct fanout_question *q;
 	json *folders;
@@ -452,7 +453,7 @@ static void survey_end_round(void *arg)
 
 static void survey_on_slice(void *arg)
 {
-	struct survey *s = arg;
+	struct check_survey *s = arg;
 	const struct check_env *env = check_env(s->check);
 	const struct api_database *d = database_api(env->database);
 	struct err why = {""};
@@ -473,7 +474,7 @@ static int surveyed_compare(const void *a, const void *b)
 		((const struct surveyed *)a)->name, ((const struct surveyed *)b)->name);
 }
 
-static void survey_add_member(struct survey *s, const char *name, bool active)
+static void survey_add_member(struct check_survey *s, const char *name, bool active)
 {
 	struct surveyed *m = &s->members[s->n++];
 
@@ -481,7 +482,7 @@ static void survey_add_member(struct survey *s, const char *name, bool active)
 	snprintf(m->name, sizeof(m->name), "%s", name);
 }
 
-static void survey_add_members(struct survey *s)
+static void survey_add_members(struct check_survey *s)
 {
 	const struct member *member = check_env(s->check)->parts->member;
 	const char *self = check_env(s->check)->rt->identity->name;
@@ -499,14 +500,15 @@ static void survey_add_members(struct survey *s)
 	qsort(s->members, s->n, sizeof(*s->members), surveyed_compare);
 }
 
-struct survey *survey_new(struct check *check, unsigned seconds, survey_done_fn *done, void *arg)
+struct check_survey *check_survey_new(
+	struct check *check, unsigned seconds, check_survey_done_fn *done, void *arg)
 {
 	struct loop *loop = check_env(check)->rt->loop;
-	struct survey *s = xcalloc(1, sizeof(*s));
+	struct check_survey *s = xcalloc(1, sizeof(*s));
 	CLEANUP(json_freep) json *question = NULL;
 	json *top = json_new_array();
 
-	*s = (struct survey){.check = check,
+	*s = (struct check_survey){.check = check,
 		.seconds = seconds,
 		.begun = loop_now(loop),
 		.slice = loop_low_priority_new(loop, survey_on_slice, s),
@@ -522,7 +524,7 @@ struct survey *survey_new(struct check *check, unsigned seconds, survey_done_fn 
 	return s;
 }
 
-void survey_free(struct survey *s)
+void check_survey_free(struct check_survey *s)
 {
 	if (!s)
 		return;

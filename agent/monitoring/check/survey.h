@@ -1,5 +1,5 @@
 /*
- * struct survey: one run of `collective check`. It asks all members at once (check/check.h), then follows the folders that
+ * struct check_survey: one run of `collective check`. It asks all members at once (check/check.h), then follows the folders that
  * differ (check/differences.h), goes through the pending nodes (check/pending.h), and judges all of that by the table of
  * findings. It needs no quorum, and changes nothing.
  *
@@ -11,14 +11,15 @@
 #include "wire/json.h"
 
 struct check;
-struct survey;
+struct check_survey;
 
 /* Takes the answer of the operation `check` (docs/reference/protocol.md), and may free the survey. */
-typedef void survey_done_fn(json *answer, void *arg);
+typedef void check_survey_done_fn(json *answer, void *arg);
 
 /* seconds: how long a member may take for one answer. done is called once, from the loop, after three times that at most. */
-struct survey *survey_new(struct check *check, unsigned seconds, survey_done_fn *done, void *arg);
+struct check_survey *check_survey_new(
+	struct check *check, unsigned seconds, check_survey_done_fn *done, void *arg);
 /* At any time, but before the member. NULL is fine. */
-void survey_free(struct survey *survey);
+void check_survey_free(struct check_survey *survey);
 
 #endif

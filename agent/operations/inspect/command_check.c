@@ -14,7 +14,7 @@
 
 static void check_done(void *work)
 {
-	survey_free(*(struct survey **)work);
+	check_survey_free(*(struct check_survey **)work);
 }
 
 static void check_on_answer(json *answer, void *arg)
@@ -24,7 +24,7 @@ static void check_on_answer(json *answer, void *arg)
 
 void command_check(struct command *cmd, const json *message)
 {
-	struct survey **survey;
+	struct check_survey **survey;
 	struct err err = {""};
 	int64_t seconds;
 	int rc = json_i64_or(message, "timeout", CHECK_SECONDS, &seconds, &err);
@@ -36,5 +36,5 @@ void command_check(struct command *cmd, const json *message)
 		return;
 	cmd->endless = cmd->ends_with_client = true;
 	survey = command_work(cmd, sizeof(*survey), check_done);
-	*survey = survey_new(cmd->env->check, (unsigned)seconds, check_on_answer, cmd);
+	*survey = check_survey_new(cmd->env->check, (unsigned)seconds, check_on_answer, cmd);
 }

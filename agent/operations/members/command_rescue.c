@@ -175,7 +175,8 @@ static void rescue_begin(struct command *cmd)
 
 /* ---- the answer ---- */
 
-static void rescue_add_member(json *list, const struct survey *survey, const struct survivor *one)
+static void rescue_add_member(
+	json *list, const struct survey *survey, const struct survey_member *one)
 {
 	static const char *const roles[] = {
 		[ROLE_NONE] = "", [ROLE_LEARNER] = "learner", [ROLE_VOTER] = "voter"};
@@ -229,13 +230,13 @@ static void rescue_add_snapshots(json *answer, const struct inquiry *inquiry)
 static void rescue_add_survey(json *answer, const struct survey *survey)
 {
 	const struct survey_source newest = survey_newest(survey);
-	const struct survivor *unverified = survey_unverified(survey);
+	const struct survey_member *unverified = survey_unverified(survey);
 	json *members = json_set(answer, "members", json_new_array());
 	json *lost = json_set(answer, "lost", json_new_array());
 
 	for (size_t i = 0; i < survey->n; i++) {
 		rescue_add_member(members, survey, &survey->at[i]);
-		if (survivor_is_lost(&survey->at[i]))
+		if (survey_member_is_lost(&survey->at[i]))
 			json_add_str(lost, survey->at[i].name);
 	}
 	json_set_bool(answer, "moved", survey->at[0].state.moved);

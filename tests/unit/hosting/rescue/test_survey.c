@@ -21,7 +21,7 @@
 #define DATA .data = true
 
 static struct {
-	struct survivor at[3];
+	struct survey_member at[3];
 	unsigned deleted;
 	const char *refusal;
 } cases[] = {
@@ -54,7 +54,7 @@ END_TEST
 	.file = "f", .file_revision = revision, .file_is_present = present
 
 static struct {
-	struct survivor at[2];
+	struct survey_member at[2];
 	const char *newest, *file, *unverified;
 } sources[] = {
 	{{VOTER("a", .revision = 9), VOTER("b", .revision = 9, FILE_AT(9, true))}, "a", NULL, NULL},
@@ -80,7 +80,7 @@ START_TEST(only_what_is_on_disk_counts_as_newer)
 {
 	const struct survey s = {.at = sources[_i].at, .n = 2};
 	const struct survey_source newest = survey_newest(&s);
-	const struct survivor *unverified = survey_unverified(&s);
+	const struct survey_member *unverified = survey_unverified(&s);
 
 	ck_assert_pstr_eq(newest.on ? newest.on->name : NULL, sources[_i].newest);
 	ck_assert_pstr_eq(newest.file, sources[_i].file);
