@@ -131,6 +131,8 @@ static int print_states(const char *format)
 		rc = print(coord_machine(i), &text);
 	for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(others); i++)
 		rc = print(others[i], &text);
+	if (rc == 0 && print == sm_print_markdown)
+		rc = permit_print_kills(&text);
 	if (rc < 0) {
 		fprintf(stderr,
 			"collectived: unknown format '%s' (expected markdown, mdoc or graphviz)\n",

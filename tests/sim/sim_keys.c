@@ -17,6 +17,7 @@
  *
  * Consoles: they are closed when the grace has passed in which others could take the nodes, and not before. A confluent is killed
  * only if it or its bridge has a fault; in every fourth world no node is armed, and that fault has to last for PERMIT_HANG.
+ * Leaving out any one reason to kill breaks one of these checks.
  *
  * In another fourth mgt1 waits as release 0.3.0 does, which hands a key out when its time is up. Only confluents fail
  * there, since nothing protects a member that such a one can't reach.
@@ -62,7 +63,6 @@ enum mutation {
 	MUTATION_PATIENT,
 	MUTATION_GUARD,
 	MUTATION_REST,
-	MUTATION_END,
 	MUTATION_DETOUR,
 	MUTATION_REOPEN,
 	MUTATION_LINGER,
@@ -79,8 +79,10 @@ enum mutation {
 	MUTATION_RIVAL,
 	MUTATION_PENDING,
 	MUTATION_REPORT,
-	MUTATION_COUNT
+	/* Each reason of enum permit_kill has one more, in which that kill is left out. */
+	MUTATION_COUNT = MUTATION_REPORT + PERMIT_KILLS
 };
+#define MUTATION_SPARE(kill) (MUTATION_REPORT + (kill))
 
 static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_TIMEOUT] = "a key is handed out when the barrier's time is up",
@@ -89,7 +91,6 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_PATIENT] = "a member of release 0.3.0 is expected to wait",
 	[MUTATION_GUARD] = "the guard ignores its deadline",
 	[MUTATION_REST] = "a slow confluent never rests",
-	[MUTATION_END] = "a late confluent is never ended",
 	[MUTATION_DETOUR] = "nobody is asked through etcd",
 	[MUTATION_REOPEN] = "a question counts for a node that it did not name",
 	[MUTATION_LINGER] = "keys are handed out as soon as a member has dropped out",
@@ -106,6 +107,15 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_RIVAL] = "a key is handed out although a later one has replaced it",
 	[MUTATION_PENDING] = "only armed nodes give the guard its short deadline",
 	[MUTATION_REPORT] = "a confluent without a leader outlives the answer to a report",
+	[MUTATION_SPARE(PERMIT_KILL_ORPHAN)] = "a confluent without a bridge is not killed",
+	[MUTATION_SPARE(PERMIT_KILL_IMPATIENT)] =
+		"a confluent that is too late for release 0.3.0 is not killed",
+	[MUTATION_SPARE(PERMIT_KILL_UNJOINED)] = "a confluent that does not join is not killed",
+	[MUTATION_SPARE(PERMIT_KILL_AWAITED)] =
+		"a confluent that hangs while members wait is not killed",
+	[MUTATION_SPARE(PERMIT_KILL_WATCHDOG)] = "a confluent 4 that hangs is not killed",
+	[MUTATION_SPARE(PERMIT_KILL_UNMUTED)] =
+		"a confluent that does not go to rest is not killed",
 };
 
 /* Those up to NO_CHANNEL may remain for good. */
@@ -178,6 +188,8 @@ struct server {
 	/* for the checks */
 	usec_t sound_at, faulty_at; /* when confluent and bridge last had no fault, and had one */
 	usec_t slow_at;		    /* when confluent last hung or was slow */
+	usec_t killed_at;	    /* by an order of the agent */
+	usec_t unwatched_at;	    /* when the agent last lacked its lease or its bridge */
 	usec_t may_keep, must_keep; /* the grace begins at the latest, and at the earliest */
 };
 
@@ -209,6 +221,7 @@ struct node {
 
 struct tally {
 	uint64_t keys, abandoned, ended, reports, dropped;
+	uint64_t kills[PERMIT_KILLS];
 	uint64_t large_waits, large_questions;
 };
 
@@ -217,8 +230,9 @@ struct world {
 	struct tally *tally;
 	struct prng prng;
 	bool former, armed, racks, large;
-	bool crowd; /* the nodes before INSTALLER ask for keys all the time */
-	int n;	    /* members */
+	bool watchdog; /* the confluents are of version 4 */
+	bool crowd;    /* the nodes before INSTALLER ask for keys all the time */
+	int n;	       /* members */
 	uint64_t waits, questions;
 	struct node_log log;
 	const char *violation;
@@ -578,6 +592,7 @@ static void agent_read_status(struct world *w, struct server *s)
 	f->bridge.state = bridge_state(s);
 	f->bridge.revision = s->view;
 	f->bridge.applied = c->state == FOLLOWING ? c->has : c->state == JOINING ? 0 : s->view;
+	f->bridge.needs_watchdog = w->watchdog;
 	f->bridge.busy = !bridge_is_idle(w, s);
 	f->bridge.switched = bridge_has_switched(w, s);
 	f->bridge.silent =
@@ -615,8 +630,11 @@ static void agent_instruct(struct world *w, struct server *s)
 	else if (!deadline && s->facts.bridge.closed == p->allow.serial)
 		s->deadline = 0;
 	s->told = deadline;
-	if (p->kill && !broken(w, MUTATION_END))
-		confluent_kill(w, s, p->kill);
+	if (p->kill && !broken(w, MUTATION_SPARE(p->kill))) {
+		w->tally->kills[p->kill]++;
+		s->killed_at = w->now;
+		confluent_kill(w, s, permit_kills[p->kill].reason);
+	}
 	if (p->sm.state == PERMIT_STARTING || !bridge_runs(w, s))
 		return;
 	s->allowed = p->allow;
@@ -1161,6 +1179,18 @@ static void server_note_health(const struct world *w, struct server *s)
 		s->must_keep = -w->grace;
 }
 
+static void server_check_watchdog(struct world *w, struct server *s)
+{
+	const struct confluent *c = &s->confluent;
+
+	if (!agent_runs(w, s) || !bridge_runs(w, s) || !permit_is_leased(&s->permit, w->now))
+		s->unwatched_at = w->now;
+	/* No world lasts for PERMIT_RELAPSE. */
+	if (w->watchdog && !s->killed_at && c->state == FOLLOWING &&
+		w->now > usec_max(c->silent_since, s->unwatched_at) + PERMIT_HANG + S)
+		w->violation = "confluent hangs for longer than its own watchdog would allow";
+}
+
 static void world_step(struct world *w)
 {
 	const bool started = !w->large || w->now >= STARTED;
@@ -1183,6 +1213,7 @@ static void world_step(struct world *w)
 			agent_restart(w, s);
 		server_note_health(w, s);
 		confluent_step(w, s);
+		server_check_watchdog(w, s);
 		if (bridge_runs(w, s))
 			bridge_step(w, s);
 		if (s->confluent.consoles &&
@@ -1300,6 +1331,7 @@ static bool run(const struct runner_world *options, char violation[RUNNER_VIOLAT
 		.armed = kind != 1,
 		.racks = kind == 3,
 		.large = large,
+		.watchdog = options->seed % 16 >= 8,
 		.crowd = large || kind == 0 || options->seed % 8 < 4,
 		.n = large ? MEMBERS : 3,
 		.grace = (usec_t)(options->seed % 3) * 10 * S,
@@ -1324,6 +1356,8 @@ static void print_totals(uint64_t worlds, const void *arg)
 		worlds, tally->keys, tally->abandoned, tally->ended);
 	printf("%" PRIu64 " reports answered, %" PRIu64 " dropped\n", tally->reports,
 		tally->dropped);
+	for (int i = PERMIT_KILL_NONE + 1; i < PERMIT_KILLS; i++)
+		printf("%" PRIu64 " killed: %s\n", tally->kills[i], permit_kills[i].reason);
 	printf("with %d members: %" PRIu64 " questions for %" PRIu64 " keys and reports\n", MEMBERS,
 		tally->large_questions, tally->large_waits);
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 #include "barrier/barrier.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -65,6 +66,7 @@ static void question_on_answer(int rc, const char *why UNUSED, const struct buf 
 	bool older = rc == -EPROTONOSUPPORT;
 	int64_t withheld;
 
+	assert(q->member->question == q);
 	if (rc == 0 && answer->len && num_i64(answer->data, &withheld) == 0)
 		q->barrier->withheld = MAX(q->barrier->withheld, MIN(withheld, q->member->asked));
 	q->member->question = NULL;
@@ -121,6 +123,8 @@ static void question_ask(struct barrier *b, struct rounds_member *member)
 	json *needs = question_needs(b, member);
 	int rc;
 
+	/* A member has one open question at most. */
+	assert(member->active && !member->question);
 	*q = (struct question){.barrier = b, .member = member};
 	member->question = q;
 	json_set_str(subject, "service",
@@ -231,6 +235,7 @@ static void barrier_end_wait(struct rounds_wait *ended, bool complete)
 {
 	struct barrier_wait *wait = CONTAINER_OF(ended, struct barrier_wait, wait);
 
+	assert(!complete || ended->has_here);
 	list_del(&ended->link);
 	wait->done(complete, wait->arg);
 	barrier_forget(wait);

@@ -2,6 +2,20 @@
  * struct barrier: waits until confluents have a revision of etcd. The next step of a node may go to any of its servers
  * (barrier/servers.h), so a write that this step depends on is answered only when their confluents have it.
  *
+ * Why etcd's answer is not enough. A node that has got its key from mgt1 may use it at mgt2 a moment later. If the confluent
+ * there still has the former key, it answers 401, and the node discards its key although it is no longer armed.
+ *
+ *     node              mgt1                            mgt2
+ *     sends its key --> etcd stores it: revision 812
+ *                       its confluent has 812           its cache has 812
+ *                       asks for 812 -----------------> puts the node ahead of other changes
+ *                       the wait is complete <--------- its confluent has the node
+ *     gets the key <--- disarms the node
+ *     uses it ----------------------------------------> 200
+ *
+ * Why time is not enough. A confluent that hangs answers the waiting requests from its old data when it goes on. So a wait that
+ * times out has failed. A member is left out only when it has been offline for so long that its guard has acted.
+ *
  * A question is a stream of the channel, which the other member finishes when its confluent has the revision:
  *
  *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}

@@ -1,6 +1,7 @@
 #include "config.h"
 #include "barrier/rounds.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -25,6 +26,7 @@ void rounds_done(struct rounds *r)
 
 void rounds_add(struct rounds *r, struct rounds_wait *wait)
 {
+	assert(!list_linked(&wait->link));
 	list_add_tail(&r->waits, &wait->link);
 }
 
@@ -80,6 +82,7 @@ void rounds_set_members(struct rounds *r, const char *const *names, unsigned n)
 	list_foreach_safe (m, next, &r->members, link) {
 		if (m->active || m->asked)
 			continue;
+		assert(!m->question);
 		list_del(&m->link);
 		free(m);
 	}
@@ -171,6 +174,8 @@ enum rounds_step rounds_next(
 			list_del(&wait->link);
 			ret->wait = wait;
 			ret->member = rounds_late(r, wait);
+			/* Only the answers of all its servers complete a wait. */
+			assert(!complete || !ret->member);
 			return complete ? ROUNDS_COMPLETE : ROUNDS_TIMEOUT;
 		}
 		ret->wake = usec_min(ret->wake, until);

@@ -743,8 +743,8 @@ static void follow_instruct_guard(struct follow *f)
 	f->deadline = deadline;
 	if (!p->kill)
 		return;
-	log_warning("hardware", "the guard will kill confluent: %s", p->kill);
-	guard_kill(f->config.guard, p->kill);
+	log_warning("hardware", "the guard will kill confluent: %s", permit_kills[p->kill].reason);
+	guard_kill(f->config.guard, permit_kills[p->kill].reason);
 	/* The end of this connection proves that confluent has ended, also if there is no guard. */
 	if (p->sm.state == PERMIT_ORPHANED)
 		program_shut_down(f->supply.program, &f->shutdown);

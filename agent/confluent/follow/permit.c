@@ -197,7 +197,17 @@ static void permit_confirm(struct permit *p, const struct permit_facts *f)
 		p->confirmed = bridge->applied;
 }
 
-/* Sums up how long confluent keeps installers waiting, and sets rest_end when that reaches PERMIT_SLOW. */
+/*
+ * Sums up how long confluent keeps installers waiting, and sets rest_end when that reaches PERMIT_SLOW. A limit for single
+ * waits would miss a confluent that always needs two seconds, with which no node ever gets a key.
+ *
+ *     waits      |--4 s--|   |0.2 s|   |-----12 s-----|
+ *                                              |--------14 s--------|     |----9 s-----
+ *     the sum            4         0                  12           21                 ^ 30: it rests
+ *
+ * A prompt answer clears the sum, and waits that overlap count once. `slow` is the sum up to the beginning of the oldest open
+ * wait. So it becomes negative when a part of that wait is not confluent's fault.
+ */
 static void permit_account(struct permit *p, const struct permit_facts *f)
 {
 	usec_t took = awaited_confirm(&p->awaited, MAX(p->confirmed, f->needed), f->now), left;
@@ -224,6 +234,8 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 	p->rest_end = f->now + PERMIT_REST;
 	p->slow = p->awaited.since - f->now;
 }
+
+/* ---- kills ---- */
 
 /* Release 0.3.0 goes on after `ttl`, and may have spent half of that on its previous question. */
 static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
@@ -260,30 +272,80 @@ static bool permit_report_due(struct permit *p, const struct permit_facts *f)
 	return permit_due(p, f, awaited_deadline(&p->reports, PERMIT_REPORT + joining));
 }
 
-/* Returns why confluent has to be killed, or NULL. */
-static const char *permit_judge_confluent(struct permit *p, const struct permit_facts *f)
+static bool permit_orphan_due(struct permit *p, const struct permit_facts *f UNUSED)
 {
-	if (f->bridge.state == BRIDGE_ABSENT)
-		p->restarted = true;
-	else if (f->bridge.applied)
-		p->restarted = false;
-	if (confluent_is_busy(&f->bridge) && !p->restarted && permit_impatient_due(p, f))
-		return "it lacked a node's key, which a member of release 0.3.0 hands out "
-		       "regardless";
-	if (f->bridge.state == BRIDGE_WAITING && !p->restarted && !p->silenced &&
-		permit_report_due(p, f))
-		return "it did not join the bridge, and would have offered a node its installer "
-		       "again";
-	/* A node that asks here alone has found no member whose confluent works, so a kill would free nobody. */
-	if (p->remote.since && permit_hang_due(p, f, p->remote.since))
-		return "it answered nothing for 30 s while members waited for it";
-	if (permit_watchdog_due(p, f))
-		return "it answered nothing for 30 s";
-	if (p->sm.state == PERMIT_RESTING && !p->muted && p->remote.since && !f->files_hang &&
-		confluent_is_busy(&f->bridge) && !confluent_has_switched(&f->bridge) &&
-		permit_due(p, f, usec_max(p->sm.since, p->killed_at) + permit_close_time(f->nodes)))
-		return "it kept members waiting, and did not carry out the order to serve no nodes";
-	return NULL;
+	return p->orphaned;
+}
+
+static bool permit_key_overdue(struct permit *p, const struct permit_facts *f)
+{
+	return confluent_is_busy(&f->bridge) && !p->restarted && permit_impatient_due(p, f);
+}
+
+static bool permit_join_overdue(struct permit *p, const struct permit_facts *f)
+{
+	return f->bridge.state == BRIDGE_WAITING && !p->restarted && !p->silenced &&
+	       permit_report_due(p, f);
+}
+
+/* A node that asks here alone has found no member whose confluent works, so a kill would free nobody. */
+static bool permit_answer_overdue(struct permit *p, const struct permit_facts *f)
+{
+	return p->remote.since && permit_hang_due(p, f, p->remote.since);
+}
+
+static bool permit_rest_overdue(struct permit *p, const struct permit_facts *f)
+{
+	if (p->sm.state != PERMIT_RESTING || p->muted || !p->remote.since || f->files_hang)
+		return false;
+	return confluent_is_busy(&f->bridge) && !confluent_has_switched(&f->bridge) &&
+	       permit_due(p, f, usec_max(p->sm.since, p->killed_at) + permit_close_time(f->nodes));
+}
+
+const struct permit_kill_row permit_kills[PERMIT_KILLS] = {
+	[PERMIT_KILL_ORPHAN] = {"its bridge stayed away while members waited for it",
+		"the bridge has been silent for 30 s, a report has waited for 8 s, or a member of "
+		"release 0.3.0 is about to stop waiting",
+		permit_orphan_due},
+	[PERMIT_KILL_IMPATIENT] =
+		{"it lacked a node's key, which a member of release 0.3.0 hands out regardless",
+			"that member has waited for almost half of `member.ttl`",
+			permit_key_overdue},
+	[PERMIT_KILL_UNJOINED] = {"it did not join the bridge, and would have offered a node its "
+				  "installer again",
+		"a report has waited for 13 s, and the former bridge has not silenced confluent",
+		permit_join_overdue},
+	[PERMIT_KILL_AWAITED] = {"it answered nothing for 30 s while members waited for it",
+		"the lease was valid, and the shared files answered, for all that time",
+		permit_answer_overdue},
+	[PERMIT_KILL_WATCHDOG] = {"it answered nothing for 30 s",
+		"likewise, in place of confluent 4's own watchdog; not during a pause, or within 5 "
+		"minutes of a kill",
+		permit_watchdog_due},
+	[PERMIT_KILL_UNMUTED] = {"it kept members waiting, and did not carry out the order to "
+				 "serve no nodes",
+		"it has been resting for 30 s and 10 ms for each node, and the shared files answer",
+		permit_rest_overdue},
+};
+
+static enum permit_kill permit_find_kill(struct permit *p, const struct permit_facts *f)
+{
+	for (enum permit_kill kill = PERMIT_KILL_NONE + 1; kill < PERMIT_KILLS; kill++) {
+		if (permit_kills[kill].is_due(p, f))
+			return kill;
+	}
+	return PERMIT_KILL_NONE;
+}
+
+int permit_print_kills(struct buf *markdown)
+{
+	int rc =
+		buf_str(markdown, "| the agent has confluent killed because | when |\n|---|---|\n");
+
+	for (int i = PERMIT_KILL_NONE + 1; i < PERMIT_KILLS && rc == 0; i++)
+		rc = buf_printf(
+			markdown, "| %s | %s |\n", permit_kills[i].reason, permit_kills[i].when);
+	return rc < 0 ? rc : buf_str(markdown, "\n");
 }
 
 /* ---- transitions ---- */
@@ -384,7 +446,7 @@ static void permit_enter(struct permit *p, const struct permit_facts *f, int to)
 	if (to == PERMIT_CATCHING_UP)
 		p->owed = f->cached;
 	if (to == PERMIT_ORPHANED) {
-		p->kill = "its bridge stayed away while members waited for it";
+		p->orphaned = true;
 		p->promised = p->awaited.last;
 		p->awaited = p->remote = p->reports = p->impatient = (struct permit_awaited){0};
 	}
@@ -494,6 +556,10 @@ static void permit_remember(struct permit *p, const struct permit_facts *f)
 {
 	if (confluent_runs(&f->bridge) && !f->bridge.silenced)
 		p->silenced = false;
+	if (f->bridge.state == BRIDGE_ABSENT)
+		p->restarted = true;
+	else if (f->bridge.applied)
+		p->restarted = false;
 	if (f->files_hang)
 		p->files_hung_at = f->now;
 	if (f->deploying)
@@ -526,6 +592,11 @@ static void permit_assert(const struct permit *p, const struct permit_facts *f)
 	assert(!allow->consoles || (state_has_consoles(p->sm.state) && f->duty == PERMIT_ON_DUTY));
 	assert(!allow->consoles || allow->close_by > allow->consoles_until);
 	assert(!allow->mute_by || allow->mute_by > p->lease_end);
+	/* Only the watchdog kills a confluent for which nobody waits. */
+	assert(p->kill != PERMIT_KILL_ORPHAN || p->sm.state == PERMIT_ORPHANED);
+	assert(!p->kill || p->kill == PERMIT_KILL_WATCHDOG || p->orphaned || p->remote.since ||
+		p->reports.since || p->impatient.since);
+	assert(!p->muted || p->refused);
 	assert(p->wakeup > f->now);
 }
 
@@ -535,7 +606,7 @@ void permit_decide(struct permit *p, const struct permit_facts *f)
 	int next;
 
 	p->wakeup = USEC_NEVER;
-	p->kill = NULL;
+	p->orphaned = false;
 	permit_remember(p, f);
 	permit_confirm(p, f);
 	permit_account(p, f);
@@ -550,8 +621,7 @@ void permit_decide(struct permit *p, const struct permit_facts *f)
 		permit_set_deadlines(p, f);
 	permit_note_refusal(p, f);
 	permit_confirm(p, f);
-	if (!p->kill)
-		p->kill = permit_judge_confluent(p, f);
+	p->kill = permit_find_kill(p, f);
 	if (p->kill)
 		permit_note_kill(p, f->now);
 	permit_assert(p, f);

@@ -1,11 +1,22 @@
 /*
  * struct permit: what this member allows its confluent, and when that has to be killed. Pure: facts in, an `allow` for the
- * bridge and a deadline for the guard out. docs/reference/states.md prints the table.
+ * bridge and a deadline for the guard out. docs/reference/states.md prints the tables.
  *
  * Each right is fenced by the harm that it can do. An answer from old data can reinstall a node or cost it its key, so serving
  * nodes that boot ends with the lease. Two readers of a console only lose some lines, so consoles stay for hardware.grace.
  * So does answering nodes that have their key, because an installer can't repeat a request.
  * A kill breaks firmware updates, imports and logins, so it is left to a confluent that does not react.
+ *
+ * A member that is cut off from the others:
+ *
+ *                        lease ends     + permit_mute_time()     + hardware.grace     + permit_close_time()
+ *     boot offers      ======|                  :                       :                      :
+ *     consoles         =================================================|                      :
+ *     other members          | hold keys back   | hand them out                                :
+ *     the guard kills                           ^ if offers go on                              ^ if consoles stay open
+ *
+ * The bridge and the guard get these times in advance, so they hold while the agent hangs. The agent itself orders a kill only
+ * for a reason in permit_kills.
  *
  * No key of this member's nodes is handed out before it confirms that (barrier/barrier.h). A confluent that serves no nodes counts as
  * having every revision, so one that stays too slow is made to rest.
@@ -87,12 +98,23 @@ struct permit_awaited {
 	usec_t since, last_since; /* 0: there is none */
 };
 
+enum permit_kill {
+	PERMIT_KILL_NONE,
+	PERMIT_KILL_ORPHAN,
+	PERMIT_KILL_IMPATIENT,
+	PERMIT_KILL_UNJOINED,
+	PERMIT_KILL_AWAITED,
+	PERMIT_KILL_WATCHDOG,
+	PERMIT_KILL_UNMUTED,
+	PERMIT_KILLS
+};
+
 struct permit {
 	struct sm sm;
 	/* The verdict of permit_decide(). */
-	struct allow allow; /* for the bridge, unless the state is PERMIT_STARTING */
-	const char *kill;   /* why confluent has to be killed now; NULL: it need not be */
-	int64_t confirmed;  /* the revision that this member may confirm to a barrier */
+	struct allow allow;    /* for the bridge, unless the state is PERMIT_STARTING */
+	enum permit_kill kill; /* why confluent has to be killed now */
+	int64_t confirmed;     /* the revision that this member may confirm to a barrier */
 	usec_t wakeup;
 
 	usec_t lease_end, leased_at; /* of the lease under which the view was last current */
@@ -106,8 +128,18 @@ struct permit {
 	bool muted;   /* confluent has carried out that order */
 	int64_t owed; /* it serves again only with this revision: keys were handed out without it */
 	int64_t promised; /* the highest revision that was confirmed in PERMIT_ORPHANED */
+	bool orphaned;	  /* this decision has entered that state */
 	bool restarted;	  /* confluent has started, and serves nobody until it has a leader */
 };
+
+struct permit_kill_row {
+	const char *reason; /* for the log and the history */
+	const char *when;   /* for the manual */
+	bool (*is_due)(struct permit *p, const struct permit_facts *f);
+};
+/* The first row that is due counts. */
+extern const struct permit_kill_row permit_kills[PERMIT_KILLS];
+int permit_print_kills(struct buf *markdown) MUST_CHECK;
 
 void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg);
 /* Somebody begins to wait for a revision. */

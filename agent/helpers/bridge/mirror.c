@@ -1,3 +1,29 @@
+/*
+ * Each entry has two states: `wanted`, from the agent, and `given`, which confluent has confirmed. Its view is `wanted` with
+ * this member's additions, such as a closed console. An entry whose view may differ from `given` is in exactly one queue.
+ *
+ * Why there are several queues. Confluent takes one call at a time, and needs seconds for a change of all nodes, whereas an
+ * installer waits one second for its key. And it refuses a node whose group is missing. So the queues are served like this:
+ *
+ *     BEFORE_NODES   first; but every other call goes to AWAITED, unless that needs one of these entries
+ *     AWAITED        next, for three calls in a row at most
+ *     URGENT         likewise
+ *     URGENT, NODES, AFTER_NODES, OVERLAY    take turns for the remaining calls
+ *
+ * Why each entry has a debt. Entries pass each other, so the last call says nothing about the revision that confluent has.
+ * That is the lowest `since` of all queued entries. An entry that keeps changing would hold it back for ever, so a change that
+ * arrives during its calls goes into a second debt:
+ *
+ *                                      owed.since   later.since   confluent has
+ *     revision 11 changes n1               10            -             10
+ *     the call for n1 begins               10            -             10
+ *     revision 12 changes n1 again         10           11             10
+ *     the call is applied                  11            -             11
+ *     the next one is applied               -            -             12
+ *
+ * Tickets work in the same way for those who wait for single entries. The barrier hands out keys on the strength of both
+ * numbers, so they may be too low, but never too high.
+ */
 #include "config.h"
 #include "bridge/mirror.h"
 
@@ -11,6 +37,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "bridge/pace.h"
 #include "expression/attribute.h"
 #include "model/account_rules.h"
 #include "model/db.h"
@@ -63,10 +90,9 @@ struct entry {
 	const struct entry *former; /* the member from which it has come; NULL: none */
 	usec_t gained_at;
 	bool reopens; /* its console has to connect again */
-	enum { PACE_NONE, PACE_WAITS, PACE_CLOSED } pace;
-	struct list paced; /* in `pace.waiting` or `pace.round` */
-	bool armed;	   /* it may register a new key */
-	bool pending;	   /* it is offered an installer */
+	struct pace_console pace;
+	bool armed;   /* it may register a new key */
+	bool pending; /* it is offered an installer */
 	bool was_deploying; /* confluent may have it as armed or pending, until the entry leaves its queue */
 	struct mirror_installer installer;
 	char name[];
@@ -78,14 +104,8 @@ struct mirror {
 	struct table tables[MIRROR_AREAS];
 	unsigned listings[MIRROR_AREAS];
 	struct list queues[QUEUES], handovers, consoles;
-	struct {
-		bool needed;
-		struct list waiting, round;
-		size_t added;	  /* to `waiting`, since both lists were empty */
-		bool begun;	  /* one of these has had its round */
-		bool calling;	  /* confluent has yet to get the last step of the round */
-		usec_t pause, at; /* the next step follows so much later, which is then */
-	} pace;
+	bool paced; /* see mirror_adapt() */
+	struct pace pace;
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles;
@@ -223,6 +243,10 @@ static void entry_owe(struct mirror *m, struct entry *e, struct debt debt)
 {
 	enum mirror_queue former;
 
+	/* Only members and groups are ordered around the nodes, and only nodes have an overlay. */
+	assert((debt.queue == QUEUE_BEFORE_NODES || debt.queue == QUEUE_AFTER_NODES) ==
+		(e->area < MIRROR_NODES));
+	assert(debt.queue != QUEUE_OVERLAY || e->area == MIRROR_NODES);
 	if (!list_linked(&e->queued))
 		e->owed = DEBT_NONE;
 	former = e->owed.queue;
@@ -287,8 +311,10 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 	/* a member keeps its number, so that no other one gets its address */
 	if (e->wanted || e->given || e->referred || e->requested || e->area == MIRROR_MEMBERS)
 		return;
-	m->refused -= e->failures >= FAILURES_MAX;
-	assert(!list_linked(&e->paced));
+	if (e->failures >= FAILURES_MAX)
+		m->refused--;
+	/* Neither a call, a round nor a counter refers to the entry any more. */
+	assert(!e->sent && !list_linked(&e->pace.link) && !e->armed);
 	list_del(&e->step);
 	table_remove(&m->tables[e->area], &e->link);
 	entry_free(e);
@@ -314,19 +340,6 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 
 /* ---- the pace of reconnections ---- */
 
-/*
- * Confluent 4 can't simply be told to connect an IPMI console again. Output that arrives while it closes the former session
- * raises an exception, which ends that reconnection for good, or fails the login of another console. It can also hang if several
- * consoles log in while it has no session. So they reconnect in rounds, in which closing and opening are separate calls:
- *
- *     first console     close | open ......... |
- *     second round      (still open)           | close | open |
- *     third round       (still open)                          | close | open |
- */
-
-/* So many rounds follow the first console at most. */
-#define PACE_ROUNDS 10
-
 static bool node_has_ipmi_console(const json *node)
 {
 	return text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi");
@@ -340,107 +353,54 @@ static bool node_opens_on_demand(const json *node)
 	return text_eq(logging, "none") || text_eq(logging, "interactive");
 }
 
-static bool pace_is_idle(const struct mirror *m)
-{
-	return list_empty(&m->pace.waiting) && list_empty(&m->pace.round);
-}
-
 /* True: so many consoles come from other members that their logins would make the open ones lose lines. */
-static bool pace_is_crowded(const struct mirror *m)
+static bool mirror_is_crowded(const struct mirror *m)
 {
 	const struct entry *e;
 	size_t n = 0;
 
 	list_foreach (e, &m->handovers, step) {
-		if (++n > MIRROR_ROUND)
+		if (++n > PACE_ROUND)
 			return true;
 	}
 	return !list_empty(&m->pace.waiting);
 }
 
-static void pace_remove(struct entry *e)
-{
-	list_del(&e->paced);
-	e->pace = PACE_NONE;
-}
-
 /* Lets the node's console reconnect in a round. False: it needs none. */
-static bool pace_add(struct mirror *m, struct entry *e)
+static bool mirror_pace(struct mirror *m, struct entry *e)
 {
-	CLEANUP(json_wipep) json *node = entry_parse(m->pace.needed && e->own ? e->wanted : NULL);
+	CLEANUP(json_wipep) json *node = entry_parse(m->paced && e->own ? e->wanted : NULL);
 
 	if (!node_has_ipmi_console(node) || node_opens_on_demand(node))
 		return false;
-	if (pace_is_idle(m)) {
-		m->pace.added = 0;
-		m->pace.begun = false;
-	}
-	m->pace.added++;
-	list_del(&e->paced);
-	list_add_tail(&m->pace.waiting, &e->paced);
-	e->pace = PACE_WAITS;
+	pace_add(&m->pace, &e->pace);
 	return true;
 }
 
-static void pace_add_all(struct mirror *m)
+static void mirror_pace_all(struct mirror *m)
 {
 	struct entry *e;
 
-	m->pace.added = 0;
-	m->pace.begun = false;
+	pace_restart(&m->pace);
 	mirror_foreach (e, m, MIRROR_NODES)
-		pace_add(m, e);
+		mirror_pace(m, e);
 }
 
-static void pace_close(struct mirror *m)
+static void mirror_advance_pace(struct mirror *m, usec_t now)
 {
-	size_t size = m->pace.begun ? MAX(MIRROR_ROUND, m->pace.added / PACE_ROUNDS + 1) : 1;
-	struct entry *e;
+	struct entry *e = list_first(&m->pace.round, struct entry, pace.link);
+	const bool delivered = !e || !list_linked(&e->queued) || !e->owed.switches;
 
-	while ((e = list_first(&m->pace.round, struct entry, paced)))
-		pace_remove(e);
-	m->pace.pause = MIRROR_HANDOVER;
-	while (size-- > 0 && (e = list_first(&m->pace.waiting, struct entry, paced))) {
-		list_del(&e->paced);
-		list_add_tail(&m->pace.round, &e->paced);
-		e->pace = PACE_CLOSED;
-		e->reopens = true;
-		/* One that has just come from another member has no session to close. */
-		if (!e->gained)
-			m->pace.pause = MIRROR_LOGOUT;
-	}
-}
-
-static void pace_open(struct mirror *m)
-{
-	struct entry *e;
-
-	list_foreach (e, &m->pace.round, paced)
-		e->pace = PACE_NONE;
-	m->pace.pause = m->pace.begun ? MIRROR_HANDOVER : MIRROR_LOGIN;
-	m->pace.begun = true;
-}
-
-/* A pause begins when confluent has got the step before it. */
-static void pace_advance(struct mirror *m, usec_t now)
-{
-	struct entry *e = list_first(&m->pace.round, struct entry, paced);
-
-	if (m->pace.calling) {
-		m->pace.calling = e && list_linked(&e->queued) && e->owed.switches;
-		m->pace.at = now + m->pace.pause;
-	}
-	if (now < m->pace.at)
+	if (!pace_advance(&m->pace, delivered, now))
 		return;
-	if (e && e->pace == PACE_CLOSED)
-		pace_open(m);
-	else
-		pace_close(m);
-	list_foreach (e, &m->pace.round, paced) {
+	list_foreach (e, &m->pace.round, pace.link) {
+		if (e->pace.state == PACE_CLOSED)
+			e->reopens = true;
+		/* One that has just come from another member has no session to close. */
+		if (e->pace.state == PACE_CLOSED && !e->gained)
+			pace_await_logout(&m->pace, now);
 		mirror_touch_overlay(m, e);
 		mirror_hurry(m, e->name);
-		m->pace.calling = true;
-		m->pace.at = now + m->pace.pause;
 	}
 }
 
@@ -452,13 +412,13 @@ static void view_keep(json *view, const json *given, const char *attribute)
 }
 
 /* Leaves a console as it is until its round. All else goes on, and so does the closing of consoles. */
-static void pace_limit_view(const struct entry *e, const json *given, json *view)
+static void view_limit_to_pace(const struct entry *e, const json *given, json *view)
 {
 	if (!node_has_ipmi_console(view))
 		return;
-	if (e->pace == PACE_CLOSED)
+	if (e->pace.state == PACE_CLOSED)
 		json_set_str(view_replace(view, MIRROR_CONSOLE), "value", MIRROR_CLOSED);
-	if (e->pace != PACE_WAITS)
+	if (e->pace.state != PACE_WAITS)
 		return;
 	view_keep(view, given, MIRROR_CONSOLE);
 	/* See view_load_entry(). */
@@ -480,6 +440,7 @@ static void mirror_count_references(struct mirror *m, const json *node, int step
 		if (!name || !*name || !attribute_refers_to_node(json_name(attribute)))
 			continue;
 		other = mirror_entry(m, MIRROR_NODES, name);
+		assert(step > 0 || other->referred > 0);
 		other->referred += (unsigned)step;
 		if (other->referred == (step > 0 ? 1U : 0U))
 			mirror_touch_moved(m, other);
@@ -501,7 +462,7 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 	if (own != e->own) {
 		e->former = own && manager ? mirror_find(m, MIRROR_MEMBERS, manager) : NULL;
 		e->gained_at = now;
-		pace_remove(e);
+		pace_remove(&e->pace);
 		list_del(&e->step);
 		/* The call that creates the node may be under way, and it may get its console much later. */
 		e->gained = own && (e->given || e->sent);
@@ -534,6 +495,7 @@ int mirror_put(
 		e->wanted = xstrdup_null(entry);
 		/* it is tried alone, since it would probably make a call for many fail again */
 		if (e->failures >= FAILURES_MAX) {
+			assert(m->refused > 0);
 			m->refused--;
 			e->failures = 1;
 		}
@@ -599,7 +561,7 @@ void mirror_await(struct mirror *m, const json *needs, int64_t ticket)
 void mirror_allow(struct mirror *m, bool consoles, enum mirror_service service)
 {
 	if (consoles && !m->allow_consoles)
-		pace_add_all(m);
+		mirror_pace_all(m);
 	if (service != m->service || consoles != m->allow_consoles)
 		mirror_touch_nodes(m, service == m->service);
 	m->allow_consoles = consoles;
@@ -642,7 +604,7 @@ void mirror_reopen(struct mirror *m, const char *former, usec_t since)
 		if (!e->former || !text_eq(e->former->name, former) || e->gained_at < since)
 			continue;
 		e->former = NULL;
-		if (pace_add(m, e))
+		if (mirror_pace(m, e))
 			continue;
 		e->reopens = true;
 		mirror_touch_overlay(m, e);
@@ -667,8 +629,8 @@ void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, boo
 	mirror_foreach (member, m, MIRROR_MEMBERS)
 		mirror_entry(m, MIRROR_NODES, member->name);
 	mirror_touch_nodes(m, false);
-	m->pace.needed = paced;
-	pace_add_all(m);
+	m->paced = paced;
+	mirror_pace_all(m);
 }
 
 /* ---- questions ---- */
@@ -695,6 +657,8 @@ struct mirror_progress mirror_progress(const struct mirror *m)
 		const struct entry *e;
 
 		list_foreach (e, &m->queues[q], queued) {
+			assert((int)e->owed.queue == q);
+			assert(e->begun || !e->goal);
 			progress.applied = MIN(progress.applied, e->owed.since);
 			progress.awaited = MIN(progress.awaited, e->owed.ticket - 1);
 			progress.switched &= !e->owed.switches;
@@ -710,7 +674,7 @@ usec_t mirror_wakeup(const struct mirror *m)
 {
 	const struct entry *e = list_first(&m->handovers, struct entry, step);
 
-	return usec_min(e ? e->console_at : USEC_NEVER, pace_is_idle(m) ? USEC_NEVER : m->pace.at);
+	return usec_min(e ? e->console_at : USEC_NEVER, pace_wakeup(&m->pace));
 }
 
 char *mirror_take_console(struct mirror *m)
@@ -787,8 +751,7 @@ struct mirror *mirror_new(const char *member, const char *fingerprint, const str
 		list_init(&m->queues[q]);
 	list_init(&m->handovers);
 	list_init(&m->consoles);
-	list_init(&m->pace.waiting);
-	list_init(&m->pace.round);
+	pace_init(&m->pace);
 	return m;
 }
 
@@ -885,9 +848,9 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 		return (struct change){STEP_CREATE, json_clone(set), json_clone(set)};
 	}
 	/* Confluent connects again whenever the method is set, also to the same value. */
-	if (e->reopens && e->pace != PACE_WAITS && given && mirror_has_console(view))
+	if (e->reopens && e->pace.state != PACE_WAITS && given && mirror_has_console(view))
 		json_remove(given, MIRROR_CONSOLE);
-	pace_limit_view(e, given, view);
+	view_limit_to_pace(e, given, view);
 	json_foreach (at, view) {
 		if (!json_equal(at, json_get(given, json_name(at))))
 			json_set(set, json_name(at), json_clone(at));
@@ -961,6 +924,9 @@ bool mirror_probe_passes(const struct mirror *m, bool found, const json *frames)
 
 static void call_add(struct mirror *m, struct entry *e, struct change *c, json *subjects)
 {
+	/* The entry keeps its debt until the call is applied. */
+	assert(list_linked(&e->queued) && !e->sent);
+	assert(m->n_batch < MIRROR_CALL_MAX);
 	e->sent = entry_print(c->after);
 	e->sent_all = c->last;
 	e->reopens = false;
@@ -1137,14 +1103,16 @@ json *mirror_next(struct mirror *m, usec_t now)
 	struct entry *e;
 	json *call;
 
+	assert(m->n_batch == 0);
 	while ((e = list_first(&m->handovers, struct entry, step)) && e->console_at <= now) {
-		if (pace_is_crowded(m))
-			pace_add(m, e);
+		assert(e->own && e->console_at);
+		if (mirror_is_crowded(m))
+			mirror_pace(m, e);
 		list_del(&e->step);
 		e->console_at = 0;
 		mirror_touch_moved(m, e);
 	}
-	pace_advance(m, now);
+	mirror_advance_pace(m, now);
 	call = call_before_nodes(m);
 	if (!call && m->passed++ == PASSES_MAX)
 		call = call_in_turn(m);
@@ -1167,6 +1135,7 @@ static void call_applied(struct mirror *m, struct entry *e)
 	if (!mirror_has_console(node) || node_opens_on_demand(node) ||
 		!text_eq(message_text(node, DB_MANAGER "/value"), m->member))
 		return;
+	assert(!list_linked(&e->step));
 	e->gained = false;
 	list_add_tail(&m->consoles, &e->step);
 }
@@ -1181,7 +1150,8 @@ static void call_failed(struct mirror *m, struct entry *e)
 		mirror_settle(m, e);
 		return;
 	}
-	m->refused += e->failures == FAILURES_MAX;
+	if (e->failures == FAILURES_MAX)
+		m->refused++;
 	mirror_restart(e);
 }
 
@@ -1389,10 +1359,13 @@ static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool 
 	secret_free(e->given);
 	e->given = gone ? xstrdup("{}") : entry_print(view);
 	e->failures = 0;
-	pace_remove(e);
+	pace_remove(&e->pace);
 	list_del(&e->queued);
 	mirror_restart(e);
-	(view && e->area == MIRROR_NODES ? mirror_touch_overlay : mirror_touch)(m, e);
+	if (view && e->area == MIRROR_NODES)
+		mirror_touch_overlay(m, e);
+	else
+		mirror_touch(m, e);
 }
 
 int mirror_load(struct mirror *m, bool empty, struct buf *b)

@@ -6,9 +6,8 @@
  * each call comes with a probe, a request for confluent's socket that shows whether it has taken effect. A call that has
  * failed is halved until the node at fault is found; that one is deleted in confluent rather than left out of date.
  *
- * Entries that somebody waits for go first, then urgent ones; for every fourth call the queues take turns. An entry that changes
- * during its calls is given the state with which they began, and is then queued anew. So nothing that is written holds up
- * anything else for long.
+ * Entries that somebody waits for pass the others, but nothing that is written holds up anything else for long. mirror.c
+ * begins with the order of the calls, and with how it knows the revision that confluent has.
  */
 #ifndef BRIDGE_MIRROR_H
 #define BRIDGE_MIRROR_H
@@ -25,12 +24,6 @@
 
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
-/* A console needs less than this to log in to its BMC. */
-#define MIRROR_LOGIN (2 * USEC_PER_SEC)
-/* A busy confluent needs this long to close a console. A change that interrupts it blocks the session for 20 s or more. */
-#define MIRROR_LOGOUT USEC_PER_SEC
-/* Consoles that reconnect together, unless there are very many. */
-#define MIRROR_ROUND 8
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
 #define MIRROR_CALL_MAX 128
 

@@ -40,7 +40,7 @@ static void until(usec_t time)
 {
 	facts.now = time;
 	decide();
-	ck_assert_ptr_null(permit.kill);
+	ck_assert_int_eq(permit.kill, PERMIT_KILL_NONE);
 }
 
 /* Lets time pass under a lease. True: confluent is ended. */

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
+#include "bridge/pace.h"
 #include "expression/attribute.h"
 #include "tests/lib/suite.h"
 
@@ -468,16 +469,16 @@ static size_t after_pause(usec_t pause)
 
 START_TEST(consoles_close_and_open_in_rounds_of_which_the_first_has_one)
 {
-	const int all = MIRROR_ROUND + 3;
+	const int all = PACE_ROUND + 3;
 
 	take_over_and_reopen(all);
 	settle();
 	ck_assert_uint_eq(open_consoles(), all - 1);
-	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
-	ck_assert_uint_eq(after_pause(MIRROR_LOGIN), all - MIRROR_ROUND);
-	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
+	ck_assert_uint_eq(after_pause(PACE_LOGOUT), all);
+	ck_assert_uint_eq(after_pause(PACE_LOGIN), all - PACE_ROUND);
+	ck_assert_uint_eq(after_pause(PACE_LOGOUT), all);
 	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all - 2);
-	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
+	ck_assert_uint_eq(after_pause(PACE_LOGOUT), all);
 	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
 	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
 }
@@ -490,9 +491,9 @@ START_TEST(consoles_that_are_allowed_again_begin_with_one)
 	settle();
 	mirror_allow(m, true, MIRROR_SERVES);
 	settle();
-	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), 1);
-	ck_assert_uint_eq(after_pause(MIRROR_LOGIN), 1);
-	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), 3);
+	ck_assert_uint_eq(after_pause(PACE_LOGOUT), 1);
+	ck_assert_uint_eq(after_pause(PACE_LOGIN), 1);
+	ck_assert_uint_eq(after_pause(PACE_LOGOUT), 3);
 }
 END_TEST
 
@@ -502,8 +503,7 @@ START_TEST(only_a_large_takeover_by_a_paced_confluent_waits_for_rounds)
 		int nodes;
 		bool paced;
 		size_t open;
-	} cases[] = {
-		{MIRROR_ROUND, true, MIRROR_ROUND}, {MIRROR_ROUND + 1, true, 0}, {100, false, 100}};
+	} cases[] = {{PACE_ROUND, true, PACE_ROUND}, {PACE_ROUND + 1, true, 0}, {100, false, 100}};
 
 	take_over(cases[_i].nodes, cases[_i].paced);
 	ck_assert_uint_eq(open_consoles(), cases[_i].open);
@@ -555,7 +555,7 @@ START_TEST(a_deferred_console_that_was_closed_stays_closed)
 	inherit_consoles(3);
 	mirror_allow(m, false, MIRROR_SERVES);
 	settle();
-	now += MIRROR_LOGIN;
+	now += PACE_LOGIN;
 	settle();
 	ck_assert_uint_eq(open_consoles(), 0);
 }
@@ -567,7 +567,7 @@ START_TEST(a_node_that_has_moved_on_or_was_deleted_is_not_reopened)
 	put(MIRROR_NODES, "n0", _i ? NULL : "{" OTHER "," IPMI "}");
 	settle();
 	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
-	now += MIRROR_LOGIN;
+	now += PACE_LOGIN;
 	ck_assert(!step());
 }
 END_TEST
