@@ -14,7 +14,7 @@ from harness import shipped
 from harness.confluents import followers
 from harness.load import TIMEOUT, Refused, Writer
 from harness.racks import BREAKS, DELAYS, LOSES_ETCD, POWER, Racks
-from harness.released import use_released
+from harness.released import FORMER_BRIDGE, use_released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
@@ -172,11 +172,13 @@ def with_release(title, release):
 
 @pytest.mark.takes(240)
 @pytest.mark.parametrize("title", ["mgt2", "sn1"])
+@FORMER_BRIDGE
 def test_faults_beside_a_member_of_0_5_0_cost_only_its_own_installers(new_site, title):
     disturb(shipped.start(new_site, RACKS, confluent=with_release(title, "0.5.0")), 180)
 
 
 @pytest.mark.takes(240)
+@FORMER_BRIDGE
 def test_faults_beside_a_member_of_a_former_release_cost_only_its_own_confluent(new_site):
     """There are no racks, because release 0.4.0 does not protect fresh keys from a stalled confluent."""
     site = shipped.start(new_site, confluent=with_release("mgt2", "0.4.0"))

@@ -103,6 +103,7 @@ def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_ha
 
 @pytest.mark.takes(25)
 @pytest.mark.alone
+@released.FORMER_BRIDGE
 def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site):
     server = site.servers[1]
     with shipped.terminated("bridge", server):

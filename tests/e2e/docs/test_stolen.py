@@ -70,7 +70,7 @@ def test_the_commands_of_the_guide_withdraw_its_keys(room):
     initialize(head)
     initialize(stolen)
     head.type(f"echo {stolen.type(f'tar -cz -C {SITE} ssh tls | base64 -w0')} | base64 -d | tar -xz -C {SITE}")
-    head.type(f"osdeploy initialize -r && mkdir -p /etc/ssh && osdeploy initialize -k && "
+    head.type(f"osdeploy initialize -s && mkdir -p /etc/ssh && osdeploy initialize -k && "
               f"cat {SITE}/ssh/*pubkey >~root/.ssh/authorized_keys")
     assert "nonmember_keys" not in head.login("collective check")[1]
 

@@ -9,6 +9,7 @@ import shutil
 
 import pytest
 
+from harness.confluent import is_older_than
 from harness.confluent_machine import Room, Server
 from harness.confluent_steps import SIGN, repeat
 from harness.machine import ENTER, ENVIRONMENT
@@ -47,13 +48,23 @@ http {
 }
 """
 IMAGE = """
-mkdir -p /srv/tftp /var/log/nginx /var/lib/nginx /opt/confluent/lib/ipxe
+mkdir -p ~root/.ssh /srv/tftp /var/log/nginx /var/lib/nginx /opt/confluent/lib/ipxe
 echo ipxe | tee /opt/confluent/lib/ipxe/ipxe.efi /opt/confluent/lib/ipxe/ipxe.kkpxe
 chown confluent: /var/lib/confluent
 systemd-run in.tftpd --foreground --user confluent --secure /srv/tftp
 systemctl add-wants multi-user.target nginx
 systemctl enable --now confluent
+ssh-keygen -q -t ed25519 -N '' -f ~root/.ssh/id_ed25519
 """
+PROFILE = """
+mkdir -p /var/lib/confluent/public/os/tiny/boot/efi/boot && cd /var/lib/confluent/public/os/tiny
+mkdir boot/initramfs && ln -s /var/lib/confluent/public/site/initramfs.cpio boot/initramfs/site.cpio
+echo 'label: tiny' | tee profile.yaml boot/kernel
+chown -R confluent: ..
+osdeploy updateboot tiny
+"""
+# Before 3.14, confluent takes the paths of the certificate only from Apache's configuration.
+APACHE = "SSLCertificateFile /etc/nginx/cert.pem\nSSLCertificateKeyFile /etc/nginx/key.pem\n"
 
 
 class Deployer(Server):
@@ -69,6 +80,9 @@ class Deployer(Server):
         # Confluent asks for the version of ssh.
         self.wait().write("/usr/bin/ssh", "#!/bin/sh\necho OpenSSH_9.2p1 >&2\n", "0755")
         self.shell(IMAGE)
+        if is_older_than(3, 14):
+            self.shell("mkdir -p /etc/httpd/conf.d")
+            self.write("/etc/httpd/conf.d/ssl.conf", APACHE)
         repeat(self, "nodelist")
         self.install_agent()
         pathlib.Path(self.room.folder, f"{self.name}.pid").write_text(self._first_process())
@@ -132,7 +146,8 @@ def expect_deploying(rack):
     head, server = rack.servers.values()
     assert json.loads(head.type("collective show --json"))["nonvoting"] == ["sn1"]
     assert head.type("nodelist collective.manager=sn1") == "n1\nn2\n"
-    assert re.search("ok +web server, TFTP", head.type("collective check"))
+    assert re.search("ok +the boot images.*\n *ok +web server, TFTP", head.type("collective check"))
+    assert head.has("/var/lib/confluent/public/site/ssh/sn1.rootpubkey")
     server.type(SIGN)
     return head.type("cat /var/lib/confluent/public/site/*/sn1.*")
 
@@ -144,6 +159,7 @@ def test_one_run_brings_a_blank_service_node_back(rack):
     head.type("nodedefine n1,n2 collective.managercandidates=sn1,mgt1 collective.preferredmanager=sn1 "
               "collective.manager=mgt1 deployment.useinsecureprotocols=firmware")
     head.type("osdeploy initialize -s -a -t -p && systemctl restart nginx")
+    head.type(PROFILE)
     assert rack.play()
     keys = expect_deploying(rack)
 

@@ -96,8 +96,8 @@ exec "$@"
 """
 
 
-def version():
-    text = pathlib.Path(CONFLUENT, "lib/python/confluent/__init__.py").read_text(encoding="ascii")
+def version(folder=CONFLUENT):
+    text = pathlib.Path(folder, "lib/python/confluent/__init__.py").read_text(encoding="ascii")
     return re.search(r"__version__ = ['\"](.*)['\"]", text)[1]
 
 

@@ -195,6 +195,7 @@ def with_former_bridge(server):
 
 @pytest.mark.real_confluent
 @pytest.mark.takes(90)
+@released.FORMER_BRIDGE
 def test_consoles_that_a_bridge_of_0_5_0_has_sent_to_the_default_folder_count(new_site):
     site = new_site(confluent=followers(with_former_bridge), status={"listen": f"127.0.0.1:{free_port()}"}).start(2)
     mgt1 = site.servers[0]

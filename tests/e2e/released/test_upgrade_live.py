@@ -219,6 +219,7 @@ def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd
 
 @pytest.mark.takes(10)
 @pytest.mark.confluent
+@released.FORMER_BRIDGE
 def test_installations_go_on_over_the_upgrade_of_all_agents(new_site):
     """The upgrade meets a node before each step. Bridges and guards stay those of the release."""
     site = new_site(confluent=followers(lambda server: run_release(server, released.LAST))).start(2)
