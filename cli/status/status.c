@@ -24,7 +24,6 @@
 #define FRESH_EVERY 5
 /* What the note on cached data takes on a screen of 80 columns. */
 #define STALE_LINES 2
-/* How older agents refuse an operation that they lack. */
 
 static bool status_is_unsupported(const json *answer)
 {

@@ -26,11 +26,11 @@
 /* So many of the lines that a member has announced are from this log. */
 struct share {
 	uint64_t log;
-	const struct source *source;
+	const struct merge_source *source;
 	int64_t lines;
 };
 
-struct source {
+struct merge_source {
 	struct log_merge *merge;
 	char name[NAME_MAX_LEN + 1];
 	struct log_feed *feed;	    /* of this member */
@@ -48,7 +48,7 @@ struct source {
 };
 
 struct log_merge {
-	struct source *sources;
+	struct merge_source *sources;
 	size_t n;
 	int64_t lines;	      /* of the query */
 	struct share *shares; /* until all members have announced theirs */
@@ -61,7 +61,7 @@ struct log_merge {
 
 /* ---- receiving ---- */
 
-static void source_close(struct source *s)
+static void source_close(struct merge_source *s)
 {
 	log_feed_free(TAKE(s->feed));
 	if (s->stream)
@@ -70,7 +70,7 @@ static void source_close(struct source *s)
 	s->waiting = false;
 }
 
-static void source_fail(struct source *s, const char *why)
+static void source_fail(struct merge_source *s, const char *why)
 {
 	free(s->error);
 	s->error = xasprintf("%s: %s",
@@ -82,7 +82,7 @@ static void source_fail(struct source *s, const char *why)
 
 static void source_on_data(const char *data, size_t len, void *arg)
 {
-	struct source *s = arg;
+	struct merge_source *s = arg;
 
 	assert(!s->line);
 	if (!len || buf_add(&s->in, data, len) < 0) {
@@ -97,7 +97,7 @@ static void source_on_data(const char *data, size_t len, void *arg)
 
 static void source_on_readable(struct buf *received, void *arg)
 {
-	struct source *s = arg;
+	struct merge_source *s = arg;
 
 	link_stream_pause(s->stream, true);
 	source_on_data(received->data, received->len, s);
@@ -107,7 +107,7 @@ static void source_on_readable(struct buf *received, void *arg)
 
 static void source_on_closed(int rc, const char *why, void *arg)
 {
-	struct source *s = arg;
+	struct merge_source *s = arg;
 
 	s->stream = NULL;
 	if (rc == 0)
@@ -123,7 +123,7 @@ static void source_on_silence(void *arg)
 	source_fail(arg, "timed out; check the disk that holds its logs");
 }
 
-static void source_wait(struct source *s)
+static void source_wait(struct merge_source *s)
 {
 	if (s->parsed)
 		buf_consume(&s->in, s->parsed);
@@ -183,14 +183,14 @@ static void merge_count_repeats(struct log_merge *merge)
 	merge->n_shares = 0;
 }
 
-static bool source_is_before(const struct source *a, const struct source *b)
+static bool source_is_before(const struct merge_source *a, const struct merge_source *b)
 {
 	if (a->log && a->log == b->log && a->at == b->at)
 		return a->place < b->place;
 	return a->at < b->at;
 }
 
-static void source_pop(struct source *s)
+static void source_pop(struct merge_source *s)
 {
 	s->line = NULL;
 	s->place++;
@@ -198,10 +198,10 @@ static void source_pop(struct source *s)
 		s->announced--;
 }
 
-static void merge_pop_repeats(struct log_merge *merge, const struct source *of)
+static void merge_pop_repeats(struct log_merge *merge, const struct merge_source *of)
 {
 	for (size_t i = 0; i < merge->n && of->log; i++) {
-		struct source *s = &merge->sources[i];
+		struct merge_source *s = &merge->sources[i];
 
 		if (s == of || s->log != of->log || s->place != of->place ||
 			!text_eq(s->line, of->line))
@@ -215,7 +215,8 @@ static void merge_pop_repeats(struct log_merge *merge, const struct source *of)
 /* ---- merging ---- */
 
 /* Handles the message from `message` up to its line end. */
-static enum log_step source_parse(struct source *s, char *message, size_t len, struct log_item *ret)
+static enum log_step source_parse(
+	struct merge_source *s, char *message, size_t len, struct log_item *ret)
 {
 	char *text;
 	int64_t number;
@@ -262,7 +263,7 @@ static enum log_step source_parse(struct source *s, char *message, size_t len, s
 	return LOG_STEP_AGAIN;
 }
 
-static enum log_step source_advance(struct source *s, struct log_item *ret)
+static enum log_step source_advance(struct merge_source *s, struct log_item *ret)
 {
 	const char *begin = buf_cstr(&s->in) + s->parsed;
 	const char *end = memchr(begin, '\n', s->in.len - s->parsed);
@@ -285,12 +286,12 @@ static enum log_step source_advance(struct source *s, struct log_item *ret)
 
 enum log_step log_merge_next(struct log_merge *merge, struct log_item *ret)
 {
-	struct source *oldest = NULL;
+	struct merge_source *oldest = NULL;
 	int64_t announced = 0;
 	bool waiting = false;
 
 	for (size_t i = 0; i < merge->n; i++) {
-		struct source *s = &merge->sources[i];
+		struct merge_source *s = &merge->sources[i];
 
 		if (s->done)
 			continue;
@@ -327,7 +328,7 @@ bool log_merge_has_found(const struct log_merge *merge)
 
 /* ---- life ---- */
 
-static void source_start(struct source *s, const struct log_merge_config *config)
+static void source_start(struct merge_source *s, const struct log_merge_config *config)
 {
 	static const struct link_stream_ops ops = {
 		.readable = source_on_readable, .closed = source_on_closed};
@@ -352,14 +353,14 @@ static void source_start(struct source *s, const struct log_merge_config *config
 
 static int source_compare(const void *left, const void *right)
 {
-	const struct source *a = left, *b = right;
+	const struct merge_source *a = left, *b = right;
 
 	return natsort_compare(a->name, b->name);
 }
 
 static void merge_add(struct log_merge *merge, const char *name)
 {
-	struct source *s = &merge->sources[merge->n++];
+	struct merge_source *s = &merge->sources[merge->n++];
 
 	s->merge = merge;
 	snprintf(s->name, sizeof(s->name), "%s", name);
@@ -390,7 +391,7 @@ void log_merge_free(struct log_merge *merge)
 	if (!merge)
 		return;
 	for (size_t i = 0; i < merge->n; i++) {
-		struct source *s = &merge->sources[i];
+		struct merge_source *s = &merge->sources[i];
 
 		source_close(s);
 		loop_timer_free(s->silence);

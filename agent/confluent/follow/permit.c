@@ -324,7 +324,8 @@ const struct permit_kill_row permit_kills[PERMIT_KILLS] = {
 		permit_watchdog_due},
 	[PERMIT_KILL_UNMUTED] = {"it kept members waiting, and did not carry out the order to "
 				 "serve no nodes",
-		"it has been resting for 30 s and 10 ms for each node, and the shared files answer",
+		"it has been resting for 30 s and 10 ms for each node, up to 2 min, and the shared "
+		"files answer",
 		permit_rest_overdue},
 };
 
@@ -592,8 +593,8 @@ static void permit_assert(const struct permit *p, const struct permit_facts *f)
 	assert(!allow->consoles || (state_has_consoles(p->sm.state) && f->duty == PERMIT_ON_DUTY));
 	assert(!allow->consoles || allow->close_by > allow->consoles_until);
 	assert(!allow->mute_by || allow->mute_by > p->lease_end);
-	/* Only the watchdog kills a confluent for which nobody waits. */
 	assert(p->kill != PERMIT_KILL_ORPHAN || p->sm.state == PERMIT_ORPHANED);
+	/* Only the watchdog kills a confluent for which nobody waits. */
 	assert(!p->kill || p->kill == PERMIT_KILL_WATCHDOG || p->orphaned || p->remote.since ||
 		p->reports.since || p->impatient.since);
 	assert(!p->muted || p->refused);

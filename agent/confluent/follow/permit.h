@@ -9,11 +9,14 @@
  *
  * A member that is cut off from the others:
  *
- *                        lease ends     + permit_mute_time()     + hardware.grace     + permit_close_time()
- *     boot offers      ======|                  :                       :                      :
- *     consoles         =================================================|                      :
- *     other members          | hold keys back   | hand them out                                :
- *     the guard kills                           ^ if offers go on                              ^ if consoles stay open
+ *                        lease ends
+ *                            |------------- hardware.grace -------------|- permit_close_time() -|
+ *                            |- permit_mute_time() -|                   :                       :
+ *     boot offers      ======|                      :                   :                       :
+ *     consoles         =================================================|                       :
+ *     other members          | hold keys back       | hand them out                             :
+ *     the guard kills                               ^ if offers go on, and a                    ^ if consoles
+ *                                                     node is pending or armed                    stay open
  *
  * The bridge and the guard get these times in advance, so they hold while the agent hangs. The agent itself orders a kill only
  * for a reason in permit_kills.

@@ -3,34 +3,21 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "findings/findings.h"
 #include "store/store.h"
 #include "wire/json.h"
-
-enum evidence { EVIDENCE_FED, EVIDENCE_FOLLOWED, EVIDENCE_NONE };
 
 struct followers_row {
 	char *key;
 	int64_t revision;
-	enum evidence evidence;
+	bool followed;
 };
 
-static enum evidence evidence_of(const struct store_kv *status)
+static bool status_has_site(const struct store_kv *status)
 {
 	CLEANUP(json_freep) json *record = NULL;
-	const json *finding;
 
-	if (json_parse(status->value, status->value_len, &record, NULL) < 0 ||
-		json_get(record, "behind"))
-		return EVIDENCE_NONE;
-	if (json_get(record, "site"))
-		return EVIDENCE_FOLLOWED;
-	json_foreach (finding, json_get(record, "findings")) {
-		if (text_eq(json_text(json_get(finding, "id")),
-			    finding_rows[FINDING_FILES_UNREADABLE].id))
-			return EVIDENCE_NONE;
-	}
-	return EVIDENCE_FED;
+	return json_parse(status->value, status->value_len, &record, NULL) == 0 &&
+	       json_get(record, "site");
 }
 
 static struct followers_row *followers_row(struct followers *followers, const char *key)
@@ -44,8 +31,7 @@ static struct followers_row *followers_row(struct followers *followers, const ch
 	return &followers->rows[followers->n++];
 }
 
-bool followers_include(
-	struct followers *followers, const struct store_kv *status, bool has_master_key)
+bool followers_include(struct followers *followers, const struct store_kv *status)
 {
 	struct followers_row *row;
 
@@ -54,9 +40,9 @@ bool followers_include(
 	row = followers_row(followers, status->key);
 	if (row->revision != status->mod_revision) {
 		row->revision = status->mod_revision;
-		row->evidence = evidence_of(status);
+		row->followed = status_has_site(status);
 	}
-	return row->evidence == EVIDENCE_NONE ? has_master_key : row->evidence == EVIDENCE_FOLLOWED;
+	return row->followed;
 }
 
 void followers_done(struct followers *followers)

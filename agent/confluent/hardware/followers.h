@@ -2,8 +2,8 @@
  * struct followers: which other members have a confluent that follows them, and so has all nodes. Being able to
  * (core/features.h) is not enough, because a member of any release may feed its program.
  *
- * Only such a member has `site` in its status record. It leaves that out while it is behind, or can't read confluent's
- * files. Then its master key decides, which a member stores only for a confluent that follows.
+ * Only such a member has `site` in its status record. It is missing until the member has first inspected its files, and
+ * before 0.6.0 also while it is behind or can't read them. That is safe: what works for a fed member works for any.
  *
  * A request asks once for each of its nodes, so each revision of a record is parsed only once.
  */
@@ -23,8 +23,7 @@ struct followers {
 };
 
 /* status: the member's record below KEY_STATUS; NULL: it has none. */
-bool followers_include(
-	struct followers *followers, const struct store_kv *status, bool has_master_key);
+bool followers_include(struct followers *followers, const struct store_kv *status);
 void followers_done(struct followers *followers);
 
 #endif

@@ -87,10 +87,8 @@ static bool hardware_on_is_followed(const char *name, void *arg)
 	struct hardware *hardware = arg;
 	const struct replica *replica = member_replica(hardware->config.member);
 	CLEANUP(freep) char *status = xasprintf(KEY_STATUS "%s", name);
-	CLEANUP(freep) char *master_key = xasprintf(KEY_MASTERKEYS "%s", name);
 
-	return followers_include(&hardware->followers, replica_get(replica, status),
-		replica_get(replica, master_key));
+	return followers_include(&hardware->followers, replica_get(replica, status));
 }
 
 static bool hardware_has_console(const struct hardware *hardware, const char *node)

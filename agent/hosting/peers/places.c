@@ -102,6 +102,7 @@ unsigned places_members(struct member *member, bool offline, places_name *ret, u
 
 	if (offline && !member_quorum(member))
 		return 0;
+	/* Unlike last_known_members(), this includes records that are not authentic: a rescue must overlook no member. */
 	if (!roster_complete(roster)) {
 		replica_each_below(member_replica(member), KEY_MEMBERS, names_on_key, &names);
 		return names.n;

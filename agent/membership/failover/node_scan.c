@@ -91,13 +91,7 @@ static void node_scan_clear(struct node_scan *s)
 	bitset_done(&s->named.by_preferring);
 	s->named = (struct node_scan_named){0};
 	bitset_done(&s->selected);
-	free(s->gaps.first_ignored);
-	free(s->gaps.first_broken);
-	free(s->gaps.why_broken);
-	free(s->gaps.first_unmanaged);
-	free(s->gaps.first_unknown);
-	free(s->gaps.weakest);
-	s->gaps = (struct node_scan_gaps){0};
+	node_scan_gaps_done(&s->gaps);
 	s->db = NULL;
 }
 
@@ -641,6 +635,30 @@ const struct node_scan_named *node_scan_named(const struct node_scan *s)
 const struct node_scan_gaps *node_scan_gaps(const struct node_scan *s)
 {
 	return &s->gaps;
+}
+
+struct node_scan_gaps node_scan_gaps_copy(const struct node_scan_gaps *gaps)
+{
+	struct node_scan_gaps copy = *gaps;
+
+	copy.first_broken = xstrdup_null(gaps->first_broken);
+	copy.why_broken = xstrdup_null(gaps->why_broken);
+	copy.first_unmanaged = xstrdup_null(gaps->first_unmanaged);
+	copy.first_ignored = xstrdup_null(gaps->first_ignored);
+	copy.first_unknown = xstrdup_null(gaps->first_unknown);
+	copy.weakest = xstrdup_null(gaps->weakest);
+	return copy;
+}
+
+void node_scan_gaps_done(struct node_scan_gaps *gaps)
+{
+	free(gaps->first_broken);
+	free(gaps->why_broken);
+	free(gaps->first_unmanaged);
+	free(gaps->first_ignored);
+	free(gaps->first_unknown);
+	free(gaps->weakest);
+	*gaps = (struct node_scan_gaps){0};
 }
 
 int64_t node_scan_revision(const struct node_scan *s)

@@ -106,6 +106,9 @@ bool node_scan_is_candidate(
 size_t node_scan_invalid(const struct node_scan *scan, const char **ret);
 const struct node_scan_named *node_scan_named(const struct node_scan *scan);
 const struct node_scan_gaps *node_scan_gaps(const struct node_scan *scan);
+/* The copy owns its strings, which node_scan_gaps_done() frees. */
+struct node_scan_gaps node_scan_gaps_copy(const struct node_scan_gaps *gaps);
+void node_scan_gaps_done(struct node_scan_gaps *gaps);
 int64_t node_scan_revision(const struct node_scan *scan);
 usec_t node_scan_took(const struct node_scan *scan);
 

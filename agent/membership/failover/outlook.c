@@ -41,12 +41,7 @@ static void outlook_clear(struct outlook *o)
 	free(TAKE(o->result.why));
 	free(TAKE(o->result.one_no_other));
 	free(TAKE(o->result.one_no_candidates));
-	free(TAKE(o->result.gaps.weakest));
-	free(TAKE(o->result.gaps.first_unmanaged));
-	free(TAKE(o->result.gaps.first_unknown));
-	free(TAKE(o->result.gaps.first_ignored));
-	free(TAKE(o->result.gaps.first_broken));
-	free(TAKE(o->result.gaps.why_broken));
+	node_scan_gaps_done(&o->result.gaps);
 	free(TAKE(o->result.why_rebalance));
 	o->result.to_rebalance = 0;
 }
@@ -112,13 +107,7 @@ static void outlook_take(struct outlook *o, const struct node_scan *scan)
 	outlook->one_no_other = outlook_example(scan, PLANNER_NO_OTHER);
 	outlook->one_no_candidates = outlook_example(scan, PLANNER_NO_CANDIDATES);
 	outlook->why = xstrdup(why);
-	outlook->gaps = *node_scan_gaps(scan);
-	outlook->gaps.first_unmanaged = xstrdup_null(outlook->gaps.first_unmanaged);
-	outlook->gaps.first_unknown = xstrdup_null(outlook->gaps.first_unknown);
-	outlook->gaps.weakest = xstrdup_null(outlook->gaps.weakest);
-	outlook->gaps.first_ignored = xstrdup_null(outlook->gaps.first_ignored);
-	outlook->gaps.first_broken = xstrdup_null(outlook->gaps.first_broken);
-	outlook->gaps.why_broken = xstrdup_null(outlook->gaps.why_broken);
+	outlook->gaps = node_scan_gaps_copy(node_scan_gaps(scan));
 	outlook_take_balance(o, scan);
 	outlook->usable = 0;
 	for (uint32_t i = 0; i < all; i++) {

@@ -132,8 +132,10 @@ static void check_publish(struct check *check, const json *report)
 			status_report(check->env.status, problems[i].id, details[problems[i].id]);
 	}
 	status_report(check->env.status, FINDING_SITE_UUID, details[FINDING_SITE_UUID]);
-	if (!report || !followed || details[FINDING_FILES_UNREADABLE])
+	if (!followed)
 		site = NULL;
+	else if (!report || details[FINDING_FILES_UNREADABLE])
+		site = "";
 	else if (!site)
 		site = SITE_NONE;
 	status_set_installation(check->env.status, report_text(report, "pyghmi"), site);

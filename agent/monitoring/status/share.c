@@ -23,8 +23,6 @@
 #define VALUE_MAX   ((size_t)16 << 10)
 #define VERSION_MAX 40
 #define LISTEN_MAX  64
-/* It has to fit into one packet. */
-#define BEHIND "{\"behind\":true,\"findings\":[]}"
 
 struct status_share {
 	struct loop *loop;
@@ -37,6 +35,14 @@ struct status_share {
 };
 
 /* ---- this member's key ---- */
+
+/* It has to fit into one packet. hardware/followers.h needs `site`. */
+static const char *share_behind(const struct own_facts *facts)
+{
+	if (facts->site)
+		return "{\"behind\":true,\"site\":\"\",\"findings\":[]}";
+	return "{\"behind\":true,\"findings\":[]}";
+}
 
 /* Leaves `value` empty if there is nothing to share. The least important findings are left out if there are too many. */
 static void share_encode(
@@ -69,7 +75,7 @@ char *share_value(const struct findings *own, const struct own_facts *facts)
 	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
 
 	if (facts->behind)
-		return xstrdup(BEHIND);
+		return xstrdup(share_behind(facts));
 	share_encode(own, facts, &value);
 	return xstrdup(buf_cstr(&value));
 }
@@ -123,7 +129,7 @@ void share_update(
 		share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD)
 		return;
 	if (facts->behind) {
-		if (buf_str(&value, BEHIND) < 0)
+		if (buf_str(&value, share_behind(facts)) < 0)
 			return;
 	} else if (member_view_age(share->member) == 0 &&
 		   replica_revision(replica) >= share->written) {

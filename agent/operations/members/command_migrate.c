@@ -109,7 +109,7 @@ static void migrate_to_external(struct command *cmd)
 
 /* ---- ending one ---- */
 
-struct stopping {
+struct migration_stop {
 	struct command *cmd;
 	struct change *change;
 	bool stopped; /* the migration of this server, which may not have its key yet */
@@ -118,14 +118,14 @@ struct stopping {
 
 static void stopping_done(void *work)
 {
-	struct stopping *stopping = work;
+	struct migration_stop *stopping = work;
 
 	change_free(stopping->change);
 }
 
 static struct etcd_txn *stopping_build(void *arg)
 {
-	struct stopping *stopping = arg;
+	struct migration_stop *stopping = arg;
 	const struct member *member = stopping->cmd->env->parts->member;
 	const char *prefix = member_prefix(member);
 	CLEANUP(freep) char *key = xasprintf("%s" KEY_ETCD_MIGRATION, prefix);
@@ -144,7 +144,7 @@ static struct etcd_txn *stopping_build(void *arg)
 
 static int stopping_verdict(const struct etcd_reply *reply, struct err *err, void *arg)
 {
-	const struct stopping *stopping = arg;
+	const struct migration_stop *stopping = arg;
 
 	if (reply->n_ops == 2 && reply->ops[1].n_kvs)
 		return err_set(
@@ -159,7 +159,7 @@ static int stopping_verdict(const struct etcd_reply *reply, struct err *err, voi
 
 static void stopping_on_done(int rc, const char *why, int64_t revision UNUSED, void *arg)
 {
-	struct stopping *stopping = arg;
+	struct migration_stop *stopping = arg;
 	struct command *cmd = stopping->cmd;
 
 	stopping->change = NULL;
@@ -171,7 +171,7 @@ static void migrate_stop(struct command *cmd)
 {
 	static const struct change_ops ops = {
 		.build = stopping_build, .verdict = stopping_verdict, .done = stopping_on_done};
-	struct stopping *stopping;
+	struct migration_stop *stopping;
 	struct err err = {""};
 	bool stopped =
 		migrator_stop(cmd->env->migration, "the migration was stopped by an administrator");

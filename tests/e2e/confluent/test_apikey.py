@@ -14,6 +14,7 @@ from harness.follower_link import Frames
 from harness.hosting import External
 from harness.networks import AGENT_PORT, Namespaces
 from harness.node_key import GREETING, Handshake, Refused, register
+from harness.shipped import stalled
 from harness.wait import holds_for, wait_until
 
 pytestmark = pytest.mark.confluent
@@ -327,8 +328,7 @@ def test_a_member_that_is_out_of_reach_or_without_quorum(new_site, short_leases)
 def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(new_site, short_leases):
     one, two = start_pair(new_site)
     one.run("nodedefine k1 deployment.apiarmed=once")
-    one.world.wire.between([one.host], [two.host], down=True)
-    with connect(one) as handshake:
+    with stalled("confluent", two.world.servers[1]), connect(one) as handshake:
         offer_key(one, handshake, "k1")
         one.kill()
         with pytest.raises(Refused):

@@ -11,9 +11,9 @@
 #include "tests/lib/suite.h"
 
 static struct followers followers;
-static struct findings findings;
+static const struct findings findings;
 
-static bool is_followed(struct own_facts facts, bool has_master_key)
+static bool is_followed(struct own_facts facts)
 {
 	static int64_t revision;
 	CLEANUP(freep) char *value = share_value(&findings, &facts);
@@ -22,23 +22,17 @@ static bool is_followed(struct own_facts facts, bool has_master_key)
 		.value_len = strlen(value),
 		.mod_revision = ++revision};
 
-	return followers_include(&followers, &status, has_master_key);
+	return followers_include(&followers, &status);
 }
 
-START_TEST(the_master_key_decides_only_while_the_record_cannot)
+START_TEST(a_member_that_is_behind_stays_what_it_was)
 {
-	const struct own_facts fed = {.confluent = "3.15.6"};
-	const struct own_facts behind = {.site = SITE_NONE, .behind = true};
-
-	ck_assert(!followers_include(&followers, NULL, true));
-	ck_assert(is_followed((struct own_facts){.site = SITE_NONE}, false));
-	ck_assert(!is_followed(fed, true));
-	ck_assert(is_followed(behind, true));
-	ck_assert(!is_followed(behind, false));
-	findings_add(&findings, FINDING_FILES_UNREADABLE, "mgt2", 0, "it hangs");
-	ck_assert(is_followed(fed, true));
-	ck_assert(!is_followed(fed, false));
-	findings_done(&findings);
+	ck_assert(!followers_include(&followers, NULL));
+	ck_assert(is_followed((struct own_facts){.site = SITE_NONE}));
+	ck_assert(!is_followed((struct own_facts){.confluent = "3.15.6"}));
+	ck_assert(is_followed((struct own_facts){.site = SITE_NONE, .behind = true}));
+	ck_assert(!is_followed((struct own_facts){.confluent = "3.15.6", .behind = true}));
+	ck_assert(is_followed((struct own_facts){.site = ""}));
 	followers_done(&followers);
 }
 END_TEST
@@ -48,7 +42,7 @@ static Suite *suite(void)
 	Suite *s = suite_create("followers");
 	TCase *t = tcase_create("followers");
 
-	tcase_add_test(t, the_master_key_decides_only_while_the_record_cannot);
+	tcase_add_test(t, a_member_that_is_behind_stays_what_it_was);
 	suite_add_tcase(s, t);
 	return s;
 }
