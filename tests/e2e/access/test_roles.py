@@ -17,7 +17,7 @@ import pytest
 
 from harness import released
 from harness.agent import COMMAND
-from harness.confluent import CONFLUENT
+from harness.confluent import CONFLUENT, is_older_than, since
 from harness.confluents import followers
 from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE, make_certificate
@@ -230,7 +230,8 @@ def test_a_console_log_is_for_those_who_may_open_the_console(site):
     assert error(mgt1.agent.socket, "ada", "gone") == "unknown node gone"
 
 
-@pytest.mark.parametrize("where", ["mgt1", "mgt2", "collective on"] + ["confluent"] * bool(CONFLUENT))
+@pytest.mark.parametrize("where", ["mgt1", "mgt2", "collective on"] + [
+    pytest.param("confluent", marks=since(3, 15, 5, why="its roles lack two rules"))] * bool(CONFLUENT))
 def test_each_role_may_request_what_confluent_allows_it(site, where):
     server = site.servers[where in ("mgt2", "collective on")]
     path = {"collective on": through(site), "confluent": server.socket}.get(where, server.agent.socket)
@@ -384,6 +385,8 @@ def test_a_request_within_a_console_needs_its_own_permission(site):
             assert login.receive() == {"_requestdone": 1} and login.receive() == "typed"
 
 
+NAMED_FILES = since(3, 15, 6, why="it would open a named file for everybody")
+NAMED_SHELLS = since(3, 12, 3, why="it ignores the name of a shell")
 FIRMWARE = "/nodes/{}/inventory/firmware/updates/active"
 
 
@@ -459,8 +462,8 @@ def test_a_console_opens_although_confluent_does_not_accept_the_user(site):
 
 def test_a_manager_without_the_account_takes_only_files_that_the_user_has_opened(site):
     def refused(operation, path, **parameters):
-        return "mgt2 can't use this file with your permissions - you have no account there" in str(
-            login.ask(operation, path, parameters))
+        why = "confluent there is starting, or older" if is_older_than(3, 15, 6) else "you have no account there"
+        return f"mgt2 can't use this file with your permissions - {why}" in str(login.ask(operation, path, parameters))
     firmware, data = FIRMWARE.format("n2"), "/nodes/n2/support/servicedata/"
     with without_account(site.servers[1], "otto"), here(site, "otto") as login, open(__file__, "rb") as f:
         for name in ("/passed", "/etc/./shadow", "/n1.bin"):
@@ -480,6 +483,7 @@ def test_a_manager_without_the_account_takes_only_files_that_the_user_has_opened
 
 
 @pytest.mark.parametrize("node", ["n1", "n2"])
+@NAMED_FILES
 def test_a_named_file_is_left_to_confluent_and_the_agent_stays_root(site, node):
     with here(site, "otto") as login:
         assert "your permissions" not in str(login.ask("create", FIRMWARE.format(node), {"filename": "/etc/passwd"}))
@@ -490,6 +494,7 @@ def test_a_named_file_is_left_to_confluent_and_the_agent_stays_root(site, node):
 
 @pytest.mark.real_confluent
 @pytest.mark.parametrize("node", ["n1", "n2"])
+@NAMED_FILES
 def test_a_named_file_is_read_with_the_rights_of_the_user(site, node):
     site.servers[node == "n2"].system.run(
         "sh", "-ec", "umask 077; echo x >/opt/own.bin; echo x >/opt/roots.bin; chown otto /opt/own.bin")
@@ -524,6 +529,7 @@ class Redfish(http.server.BaseHTTPRequestHandler):
 
 
 @pytest.mark.real_confluent
+@NAMED_FILES
 def test_a_download_belongs_to_the_user(site, tmp_path):
     make_certificate(tmp_path)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -550,6 +556,7 @@ def test_a_download_belongs_to_the_user(site, tmp_path):
 
 @pytest.mark.real_confluent
 @pytest.mark.parametrize("slash", ["/", ""])
+@NAMED_SHELLS
 def test_a_shell_starts_without_a_name(site, slash):
     path = "/nodes/n1/shell/sessions/"
     with site.agents[0].session() as root, here(site, "ada") as ada, here(site, "ada") as again:
@@ -569,6 +576,7 @@ def test_an_account_without_a_role_gets_what_confluent_gives_it(site):
 
 
 @pytest.mark.real_confluent
+@NAMED_SHELLS
 def test_shells_of_others_are_out_of_reach(site):
     with site.agents[0].session() as root, here(site, "otto") as otto, here(site, "gus") as gus:
         for session, name in ((root, "a"), (otto, "b")):

@@ -7,7 +7,7 @@ import pytest
 
 from harness.following import start_bridge
 from harness.installer import STEPS, Installer, arm
-from harness.released import use_released
+from harness.released import FORMER_BRIDGE, use_released
 from harness.wait import Timeout, wait_until
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow]
@@ -59,6 +59,7 @@ def test_the_reports_and_keys_of_a_node_are_left_out(following):
     assert changes(server)[-1].startswith("d1 by confluent on mgt1: deployment.pendingprofile=, ")
 
 
+@FORMER_BRIDGE
 def test_a_bridge_of_release_0_3_0_is_recognised(following):
     server = following.servers[1]
     old = use_released(copy.copy(server.agent), release="0.3.0")

@@ -26,6 +26,8 @@ import socket
 import subprocess
 import time
 
+import pytest
+
 from .agent import Answer
 from .follower_link import spawn
 from .netns import why_not
@@ -104,6 +106,11 @@ def version(folder=CONFLUENT):
 def is_older_than(*numbers):
     """False for the stand-in."""
     return bool(CONFLUENT) and tuple(map(int, re.findall(r"\d+", version()))) < numbers
+
+
+def since(*numbers, why):
+    """The mark for a test that can't work with a confluent before that version."""
+    return pytest.mark.skipif(is_older_than(*numbers), reason=f"confluent is too old: {why}")
 
 
 def answers_in_upper_case(session):

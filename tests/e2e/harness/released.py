@@ -12,10 +12,8 @@ import lzma
 import os
 import time
 
-import pytest
-
 from .agent import AGENT, COMMAND
-from .confluent import is_older_than
+from .confluent import since
 from .etcd import Etcd
 from .etcdclient import b64
 from .ports import free_port
@@ -26,7 +24,7 @@ FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
 LAST = "0.5.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
 # The mark for a test in which confluent follows the bridge of a release.
-FORMER_BRIDGE = pytest.mark.skipif(is_older_than(3, 15), reason="releases before 0.6.0 need confluent 3.15")
+FORMER_BRIDGE = since(3, 15, why="it refuses the load of a release before 0.6.0")
 
 
 def programs(release="0.1.0"):

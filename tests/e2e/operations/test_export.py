@@ -7,7 +7,7 @@ import re
 import pytest
 
 from harness.backup import collective, load, save
-from harness.confluent import PLACES
+from harness.confluent import PLACES, is_older_than
 from harness.paths import TOP
 
 TABLE = TOP / "agent/logic/expression/attributes.def"
@@ -92,6 +92,9 @@ def test_confluent_shows_what_the_collective_had(member, confluent, tmp_path):
     # confluent lists the nodes of a group in no order; what they inherit shows the groups
     left_out = {"groups", "nodes", *re.findall(r"^(\S+) is left out", dumped.err, re.MULTILINE)}
     assert len(before) > 300 and len(left_out) < 30
+    if is_older_than(3, 15):
+        # It has no id.index, and takes {} for 0.
+        left_out |= {"info.note", "custom.empty"}
     differences = [line for line in sorted(before ^ after) if not left_out & set(re.split(": ?", line)[1:2])]
     assert not differences, "\n".join(("< " if line in before else "> ") + line for line in differences)
     assert sorted(frame["item"]["href"].rstrip("/") for frame in confluent.ask("retrieve", "/users/")) == \
