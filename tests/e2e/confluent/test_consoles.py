@@ -12,7 +12,7 @@ import pytest
 
 from harness import released
 from harness.agent import AGENT
-from harness.confluent import CONFLUENT
+from harness.confluent import CONFLUENT, is_older_than
 from harness.follower_link import Frames, spawn
 from harness.following import DEADLINE, start_bridge
 from harness.wait import wait_until
@@ -211,7 +211,10 @@ def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following
     show_output(screens, manager)
     manager.agent.stop()
     try:
-        wait_until(lambda: screens[-1].shows("this console is suspended"), DEADLINE, "the explanation")
+        manager.has_consoles()
+        # Before 3.12, a web console shows none of confluent's own messages.
+        if not is_older_than(3, 12):
+            wait_until(lambda: screens[-1].shows("this console is suspended"), DEADLINE, "the explanation")
     finally:
         manager.agent.cont()
     del manager.agent.config["hardware"]["grace"]

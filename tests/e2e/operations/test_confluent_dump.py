@@ -11,7 +11,7 @@ import pytest
 
 from harness.agent import AGENT
 from harness.backup import collective, load, save
-from harness.confluent import PLACES
+from harness.confluent import PLACES, is_older_than
 from harness.following import DEADLINE
 from harness.hosting import External
 from harness.paths import E2E
@@ -251,7 +251,7 @@ def test_a_following_confluent_takes_what_was_imported(new_site, each_etcd, fold
         return True
 
     wait_until(has_all, DEADLINE, "confluent to have the nodes and accounts")
-    server.has("n1", "deployment.lock", "locked")
+    server.has("n1", "deployment.lock", None if is_older_than(3, 14) else "locked")
     server.has("n1", "type", "generic")
     server.has("n2", "net.ib0_1.ipv4_address", "10.1.0.2")
 
