@@ -1,6 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/bundle_order.c %D%/bundle_order.h \
 	%D%/peers.c %D%/peers.h \
+	%D%/peers_call.c \
 	%D%/peers_private.h \
 	%D%/peers_search.c \
 	%D%/peers_serve.c \

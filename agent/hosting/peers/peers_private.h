@@ -63,7 +63,7 @@ struct peers_call {
 	bool reading;			/* pieces of that snapshot are still to be read */
 };
 
-/* ---- peers.c ---- */
+/* ---- peers_call.c ---- */
 
 /* New: the subject of a stream to another member. */
 json *peers_subject(const char *ask);
