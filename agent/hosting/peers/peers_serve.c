@@ -79,7 +79,6 @@ void peers_end_served(struct peers *peers)
 static void peers_on_arrived(struct buf *received, void *arg)
 {
 	struct peers_served *served = arg;
-	char digest[KDF_SHA256_LEN + 1];
 	size_t len = (size_t)MIN(served->left, received->len);
 
 	if (served->writing)
@@ -88,6 +87,8 @@ static void peers_on_arrived(struct buf *received, void *arg)
 		snapshot_writer_add(served->writer, received->data, len);
 		served->left -= len;
 	} else {
+		char digest[KDF_SHA256_LEN + 1];
+
 		if (received->len < KDF_SHA256_LEN)
 			return;
 		len = KDF_SHA256_LEN;
@@ -294,7 +295,6 @@ static void peers_on_reached(int fd, const char *why, void *arg)
 static int peers_serve_reach(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	char shown[TEXT_PRINTABLE_MAX];
 	struct peers_served *served;
 	const char *address;
 	int64_t port;
@@ -305,11 +305,14 @@ static int peers_serve_reach(struct peers *peers, struct link_stream *stream, co
 	if (rc < 0)
 		return rc;
 	if (port < 1 || port > UINT16_MAX ||
-		!peers->config.known(address, (int)port, peers->config.arg))
+		!peers->config.known(address, (int)port, peers->config.arg)) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		return err_set(err, -EACCES,
 			"%s has no member with port %lld at '%s', and probes only members",
 			peers->config.rt->identity->name, (long long)port,
 			text_printable(address, strlen(address), shown));
+	}
 	served = peers_served_new(peers, stream, member);
 	rc = net_connect_new(&served->connect, peers->config.rt->loop, address, (int)port,
 		CONNECT_TIMEOUT, peers_on_reached, served, err);
