@@ -191,8 +191,10 @@ def test_nodes_stay_armed_while_a_confluent_that_serves_lacks_their_keys(followi
         assert following.stored("late", "deployment.apiarmed") == "once"
         assert following.stored("image", "secret.selfapiarmtoken")
     finally:
-        # The guard finds that its deadline has passed.
+        # The guard finds that its deadline has passed. A confluent that went on could serve once more before that.
         with victim.may_lose("confluent"):
+            victim.process("guard").cont()
+            wait_until(lambda: victim.process("confluent").dead, HANG + DEADLINE, "the guard to kill confluent")
             following.heal()
     assert node.step("key", first) and register() == 200
     assert all(one.step("deploycfg", server) for one in (node, image) for server in following.servers)

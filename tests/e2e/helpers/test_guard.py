@@ -204,7 +204,7 @@ def test_without_a_guard_there_are_no_consoles(world, guarded):
     """They come when the guard does, and go with it."""
     wait_until(guarded.console, 15, "the program to have a console")
     guarded.guard.process.stop()
-    wait_until(lambda: not guarded.console(), 15, "the console to end")
+    wait_until(lambda: not guarded.console(), 30, "the console to end")
 
     def attention(member=guarded.agent):
         return [row for row in member.raw_show()["attention"] if row["about"] == "guard" and

@@ -335,7 +335,8 @@ def test_a_restart_within_the_lease_moves_nothing_and_an_end_does(site3):
     assert site3.world.etcd.history(key, since + 1) == []
     restarted(mgt3, TTL)
     mgt3.term()
-    site3.wait_counts({"mgt1": 1, "mgt2": 1})
+    # The restart has kept the long lease.
+    site3.wait_counts({"mgt1": 1, "mgt2": 1}, 30 + SOON)
 
 
 def test_a_deleted_member_has_no_nodes_left(world):

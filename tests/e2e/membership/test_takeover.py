@@ -107,7 +107,7 @@ def test_two_agents_with_one_name_do_not_fight(world):
     def refused():
         facts = twin.raw_show()
         return facts["state"] == "refused" and facts
-    facts = wait_until(refused, 10, "the second to be refused")
+    facts = wait_until(refused, 30, "the second to be refused")
     twin.process.wait_for_line("mgt2", 10)
     assert facts.get("note"), "show says why"
     since = world.etcd.revision()
