@@ -13,6 +13,7 @@
 #include "core/roster.h"
 #include "follow/permit.h"
 #include "guard/client.h"
+#include "identity/identity.h"
 #include "io/net.h"
 #include "io/stream.h"
 #include "model/db.h"
@@ -284,7 +285,8 @@ static void set_up(void)
 {
 	static const struct api_database database = {.read = on_read};
 	static const bool stopping = false;
-	static struct runtime rt = {.conf = &conf};
+	static struct identity identity;
+	static struct runtime rt = {.conf = &conf, .identity = &identity};
 	struct follow_config config = {.rt = &rt,
 		.stopping = &stopping,
 		.behind = on_behind,
