@@ -309,6 +309,7 @@ static void set_up(void)
 			.version = ""},
 		0);
 	registered_at(1);
+	rt.loop = api.loop;
 	conf.member.ttl = TTL;
 	conf.hardware.bridge = file_join(api.folder, "bridge");
 	ck_assert_int_eq(net_listen_unix_own(&listener, api.loop, conf.hardware.bridge, 0600,
