@@ -20,9 +20,11 @@ from harness.wait import wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
+# Confluent 4 needs a later pysnmp than that of Debian 12, which CONFLUENT then has among its own modules.
+MODULES = "" if is_older_than(4) else "PYTHONPATH=/opt/confluent/lib/python"
 SSH = f"""#!/bin/bash
 pid=$(cat "$HOME/${{@: -2:1}}.pid") && [ -e /proc/$pid/ns/mnt ] || exit 255
-exec nsenter -t $pid {' '.join(ENTER)} -- {' '.join(ENVIRONMENT)} sh -c "${{@: -1}}"
+exec nsenter -t $pid {' '.join(ENTER)} -- {' '.join(ENVIRONMENT)} {MODULES} sh -c "${{@: -1}}"
 """
 CONFIGURATION = """[defaults]
 inventory = {0}/inventory
