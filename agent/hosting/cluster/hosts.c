@@ -28,15 +28,29 @@ static int hosts_by_name(const struct roster_member *a, const struct roster_memb
 	return natsort_compare(a->name, b->name);
 }
 
+/* A server reports untested ports or a pause only until it hears of its new learner. If such a late report had the learner
+ * removed, leader and server would each act on the other's previous state, and add and remove it again and again. */
+static bool hosts_is_joining(const struct hosts_reader *reader, const struct voters_host *host)
+{
+	for (size_t i = 0; i < reader->n; i++) {
+		const struct etcd_member *listed = &reader->members[i].listed;
+
+		if (!*listed->name && text_eq(listed->peer, host->url))
+			return true;
+	}
+	return false;
+}
+
 static void hosts_judge(const struct hosts_reader *reader, struct voters_host *host,
 	const struct etcd_host_record *record)
 {
 	const struct cluster_hosts *hosts = reader->hosts;
 	/* a server of release 0.2.0 does not check that itself */
 	bool fits = etcd_version_check(record->installed, &reader->versions, NULL) == 0;
+	bool ready = !*record->unable || (*record->installed && hosts_is_joining(reader, host));
 	/* After a rescue the restored leases let servers appear active that are lost. Those that are there have written their
 	 * records anew. */
-	bool able = !*record->unable && record->epoch == hosts->epoch && fits;
+	bool able = ready && record->epoch == hosts->epoch && fits;
 
 	/* One that is a member already goes on, whatever its version is, and also while a package is being replaced. If it
 	 * doesn't, it does not answer either. */

@@ -38,6 +38,24 @@ START_TEST(etcd_grows_with_the_collective)
 }
 END_TEST
 
+START_TEST(a_late_report_of_untested_ports_does_not_remove_the_new_learner)
+{
+	world_begin(2, 1);
+	world_switch_etcd(1, false);
+	world_lead(FIRST);
+	world_run(5 * USEC_PER_SEC);
+	ck_assert_str_eq(world_members(), "mgt1 mgt2+");
+	world_host(1, "its ports are being tested", 0);
+	cluster_controller_changed(FIRST->controller);
+	world_run(5 * USEC_PER_SEC);
+	world_host(1, "", 0);
+	world_switch_etcd(1, true);
+	world_wait_for("mgt1 mgt2+");
+	ck_assert_uint_eq(world.changes, 1);
+	world_end();
+}
+END_TEST
+
 START_TEST(a_voter_whose_etcd_is_down_does_not_make_up_for_a_broken_link)
 {
 	struct etcd_members_record members;
@@ -306,6 +324,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("controller");
 
 	tcase_add_test(t, etcd_grows_with_the_collective);
+	tcase_add_test(t, a_late_report_of_untested_ports_does_not_remove_the_new_learner);
 	tcase_add_test(t, a_voter_whose_etcd_is_down_does_not_make_up_for_a_broken_link);
 	tcase_add_test(t, a_server_that_is_two_versions_ahead_is_neither_added_nor_restarted);
 	tcase_add_test(t, a_voter_is_replaced_when_it_was_away_for_long);
