@@ -37,14 +37,12 @@ static void walk_record(const struct walk *walk, const struct member_record *rec
 
 static void walk_on_key(const struct store_kv *kv, void *arg)
 {
-	static const char folder[] = KEY_MEMBERS;
-	const size_t skip = sizeof(folder) - 1;
+	const size_t skip = strlen(KEY_MEMBERS);
 	const struct walk *walk = arg;
 	struct member_record record;
 	char name[NAME_MAX_LEN + 1];
 
-	if (kv->key_len <= skip || kv->key_len - skip >= sizeof(name) ||
-		memcmp(kv->key, folder, skip) != 0)
+	if (kv->key_len <= skip || kv->key_len - skip >= sizeof(name))
 		return;
 	snprintf(name, sizeof(name), "%.*s", (int)(kv->key_len - skip), kv->key + skip);
 	if (walk->name && !text_eq(name, walk->name))
@@ -56,12 +54,18 @@ static void walk_on_key(const struct store_kv *kv, void *arg)
 static void walk_roster(const struct walk *walk, const struct roster *roster)
 {
 	const struct roster_member *all[ROSTER_MAX];
-	const unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
+	unsigned n;
 
-	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (!walk->name || text_eq(all[i]->name, walk->name))
-			walk->fn(all[i], walk->arg);
+	if (walk->name) {
+		const struct roster_member *m = roster_find(roster, walk->name);
+
+		if (m && m->present && m->valid)
+			walk->fn(m, walk->arg);
+		return;
 	}
+	n = roster_list(roster, 0, NULL, all, ROSTER_MAX);
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
+		walk->fn(all[i], walk->arg);
 }
 
 void last_known_members(struct member *self, const struct bundle *bundle, const char *name,

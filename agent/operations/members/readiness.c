@@ -40,9 +40,9 @@ static void readiness_on_answer(int rc, const char *why, const struct buf *answe
 	err_set(&r->error, 0, "%s", error);
 	if (strlen(error) < answer->len)
 		r->unreached = xstrdup(error + strlen(error) + 1);
-	if (rc < 0 && rc != -EPROTONOSUPPORT)
-		err_set(&r->not_ready, rc, "%s", *why ? why : "no reason given");
 	fanout_end(q, rc, why);
+	if (rc < 0 && rc != -EPROTONOSUPPORT)
+		r->not_ready = q->error;
 }
 
 int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
