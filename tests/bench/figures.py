@@ -27,6 +27,7 @@ SECTIONS = (
     Section("shutdown", 180, "--nodes 100 --runs 1"),
     Section("failover", 260, "--nodes 100 --kills 1"),
     Section("nodes", 600, "--nodes 100 --idle 1"),
+    Section("undo", 600, "--nodes 1000"),
     Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
     Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),

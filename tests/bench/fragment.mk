@@ -15,9 +15,9 @@ BENCH_RUN = COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir
 	CONFLUENT='$(CONFLUENT)' PYTHONDONTWRITEBYTECODE=1 $(PYTHON)
 
 # Each of these runs the program of its name. Those up to bench-installing are the sections of `make bench`.
-BENCH_TARGETS = bench-define bench-shutdown bench-failover bench-nodes bench-hardware bench-members bench-following \
-	bench-discovery bench-disturbances bench-racks bench-installing bench-commands bench-growth bench-own-etcd bench-writes \
-	bench-undo
+BENCH_TARGETS = bench-define bench-shutdown bench-failover bench-nodes bench-undo bench-hardware bench-members \
+	bench-following bench-discovery bench-disturbances bench-racks bench-installing bench-commands bench-growth \
+	bench-own-etcd bench-writes
 .PHONY: bench bench-preflight bench-db bench-noderange $(BENCH_TARGETS)
 
 # All tables of docs/reference/figures.md, written to bench.md. As root, CONFLUENT=/opt/confluent adds those with a real confluent.
