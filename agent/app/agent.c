@@ -627,7 +627,12 @@ static const char *agent_tell_trouble(void *arg)
 
 static int agent_on_founded(struct err *err, void *arg)
 {
-	return agent_start_member(arg, false, err);
+	struct agent *agent = arg;
+	int rc = agent_start_member(agent, false, err);
+
+	if (rc == 0)
+		member_founded(agent->parts.member);
+	return rc;
 }
 
 static void agent_on_read_group(const gid_t *number, void *arg)

@@ -53,11 +53,13 @@ struct member {
 	void (*stopped)(void *arg);
 	void *stopped_arg;
 
-	char *failure; /* error of the last call to etcd; NULL: it succeeded */
-	char *trouble; /* last text that member_trouble() returned */
+	usec_t starting_until; /* see member_founded() */
+	char *failure;	       /* error of the last call to etcd; NULL: it succeeded */
+	char *trouble;	       /* last text that member_trouble() returned */
 };
 
-#define STOP_DEADLINE (1500 * USEC_PER_MSEC)
+#define STOP_DEADLINE  (1500 * USEC_PER_MSEC)
+#define FOUNDING_GRACE (10 * USEC_PER_SEC)
 
 /* ---- what others ask ---- */
 
@@ -154,7 +156,9 @@ bool member_refused(const struct member *m)
 
 bool member_starting(const struct member *m)
 {
-	return !member_held(m) && !m->failure && !coord_last_read(m->coord);
+	if (member_held(m) || coord_last_read(m->coord))
+		return false;
+	return !m->failure || loop_now(m->loop) < m->starting_until;
 }
 
 bool member_settled(const struct member *m)
@@ -508,6 +512,11 @@ int member_new(struct member **ret, const struct member_config *config, struct e
 		member_on_held(m);
 	*ret = m;
 	return 0;
+}
+
+void member_founded(struct member *m)
+{
+	m->starting_until = loop_now(m->loop) + FOUNDING_GRACE;
 }
 
 int member_reconfigure(struct member *m, const struct conf *conf, struct err *err)

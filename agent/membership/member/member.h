@@ -44,6 +44,9 @@ struct member_config {
 };
 
 int member_new(struct member **ret, const struct member_config *config, struct err *err) MUST_CHECK;
+/* This server has just founded the collective, so etcd is known to work. For some seconds a failed call does not end
+ * member_starting(), and the command that has founded it goes on waiting. */
+void member_founded(struct member *m);
 /* Stops at once, without a call to etcd. The lease stays, so that a restart within its TTL can go
  * on with it. NULL is fine. */
 void member_free(struct member *m);

@@ -5,12 +5,14 @@ import os
 import shutil
 import stat
 import subprocess
+import threading
 
 import pytest
 
 from harness.agent import NO_QUORUM
 from harness.etcdclient import b64
 from harness.hosting import External
+from harness.httpproxy import HttpProxy, puts_of
 from harness.wait import holds_for, wait_until
 
 
@@ -278,6 +280,27 @@ def test_a_server_named_localhost_founds_nothing(world):
     page = agent.collective("invite", "mgt2")
     assert page.rc == 1 and "hostnamectl set-hostname" in page.err, page
     assert world.etcd.list(world.key("")) == []
+
+
+def test_the_founding_invitation_outlasts_an_unanswered_call_to_etcd(new_site):
+    site = new_site(etcd=External(), confluent=None)
+    founded = threading.Event()
+
+    def on_request(_proxy, connection, _path, body):
+        if site.key("collective") in puts_of(body):
+            founded.set()
+        elif founded.is_set() and "no answer from" not in mgt1.text:
+            connection.open.clear()
+
+    def make_proxy(*args):
+        proxy = HttpProxy(*args)
+        proxy.on_request = on_request
+        return proxy
+
+    site.net.kind = make_proxy
+    mgt1 = site.agent("mgt1", name="mgt1")
+    answer = mgt1.collective("invite", "mgt2")
+    assert answer.rc == 0 and "no answer from" in mgt1.text, answer
 
 
 def test_join_says_as_whom(world):
