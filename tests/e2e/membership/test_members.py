@@ -1,11 +1,11 @@
 """A member's life: deleted, restored from its files, with another's key, its certificate, its files."""
 
+import asyncio
 import json
 import os
 import shutil
 import stat
 import subprocess
-import threading
 
 import pytest
 
@@ -284,13 +284,16 @@ def test_a_server_named_localhost_founds_nothing(world):
 
 def test_the_founding_invitation_outlasts_an_unanswered_call_to_etcd(new_site):
     site = new_site(etcd=External(), confluent=None)
-    founded = threading.Event()
+    stall, stalled_until = 4, 0  # seconds; a call times out after half the TTL
 
     def on_request(_proxy, connection, _path, body):
+        nonlocal stalled_until
+        loop = asyncio.get_running_loop()
         if site.key("collective") in puts_of(body):
-            founded.set()
-        elif founded.is_set() and "no answer from" not in mgt1.text:
+            stalled_until = loop.time() + stall
+        elif loop.time() < stalled_until:
             connection.open.clear()
+            loop.call_at(stalled_until, connection.open.set)
 
     def make_proxy(*args):
         proxy = HttpProxy(*args)
@@ -298,9 +301,8 @@ def test_the_founding_invitation_outlasts_an_unanswered_call_to_etcd(new_site):
         return proxy
 
     site.net.kind = make_proxy
-    mgt1 = site.agent("mgt1", name="mgt1")
-    answer = mgt1.collective("invite", "mgt2")
-    assert answer.rc == 0 and "no answer from" in mgt1.text, answer
+    answer = site.agent("mgt1", name="mgt1", ttl=6).collective("invite", "mgt2")
+    assert answer.rc == 0 and stalled_until, answer
 
 
 def test_join_says_as_whom(world):
