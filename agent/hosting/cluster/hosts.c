@@ -28,8 +28,8 @@ static int hosts_by_name(const struct roster_member *a, const struct roster_memb
 	return natsort_compare(a->name, b->name);
 }
 
-/* A server reports untested ports or a pause only until it hears of its new learner. If such a late report had the learner
- * removed, leader and server would each act on the other's previous state, and add and remove it again and again. */
+/* A server that has etcd installed reports itself as unable only until it hears of its new learner. If such a late report had
+ * the learner removed, leader and server would each act on the other's previous state, and add and remove it repeatedly. */
 static bool hosts_is_joining(const struct hosts_reader *reader, const struct voters_host *host)
 {
 	for (size_t i = 0; i < reader->n; i++) {

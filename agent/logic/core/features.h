@@ -1,6 +1,6 @@
 /*
  * What the agent of another member can do. Members of different releases run beside each other during an upgrade, and this
- * is the only C module that knows which release has brought what.
+ * is the only C module that knows which release has brought what. The status page has one such test, for its links.
  *
  * A new service of the channel needs no row, because a member that lacks it says so. A row is for a decision that has to be
  * made without asking.

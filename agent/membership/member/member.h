@@ -72,7 +72,7 @@ void member_fence(const struct member *m, struct coord_fence *ret);
 const struct moving *member_moving(const struct member *m);
 /* When it last knew that it had quorum; 0: not since its start. */
 usec_t member_quorum_at(const struct member *m);
-/* True until the first call to etcd has been answered or has failed. */
+/* True until the first call to etcd has been answered or has failed; but see member_founded(). */
 bool member_starting(const struct member *m);
 /* True when the outcome of this member's registration is known: active, refused or removed. */
 bool member_settled(const struct member *m);

@@ -56,6 +56,7 @@ static const struct replica *survivor_replica(const struct survivor *s)
 	return member_replica(s->parts->member);
 }
 
+/* Unlike last_known_members(), this waits for the roster while there is quorum: a status must not show old states needlessly. */
 static bool survivor_uses_cache(const struct survivor *s)
 {
 	const struct member *member = s->parts->member;
