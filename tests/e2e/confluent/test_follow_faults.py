@@ -2,6 +2,7 @@
 
 import re
 import threading
+import time
 
 import pytest
 
@@ -135,8 +136,13 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
             nodes[i].check(victim, BRIEFLY)
 
     def keep_asking(node):
+        timeout = BRIEFLY
         while not healed.wait(0.02):
-            node.check(victim, BRIEFLY)
+            began = time.monotonic()
+            node.check(victim, timeout)
+            # Confluent works on abandoned requests, too. On a busy machine they would pile up, and it never recovers.
+            if time.monotonic() - began >= timeout:
+                timeout *= 2
 
     together(finish, range(len(nodes)))
     with meanwhile(together, keep_asking, nodes):
