@@ -24,7 +24,7 @@ from .agent import AGENT
 from .apiclient import KEY_TIMEOUT, LATE, ApiClient, Failed
 from .following import DEADLINE
 from .installer import arm
-from .wait import wait_until
+from .wait import Timeout, wait_until
 
 LANES = 4  # installations at a time in each rack
 STEPS = ("deploycfg", "state", "deploycfg", "staged", "deploycfg", "complete")
@@ -145,7 +145,12 @@ class Racks:
                 fault.effect == POWER and fault.began > began - SPREAD and fault.servers[0] in node.servers
                 for fault in self.faults)
         self.repeat(lambda: any(node.step("offer", one, KEY_TIMEOUT) for one in candidates), "a boot offer")
-        self.repeat(has_asked, "a key", RETRY)
+        try:
+            self.repeat(has_asked, "a key", RETRY)
+        except Timeout as error:
+            armed = self.stored(node).get("deployment.apiarmed")
+            logged = [line for one in candidates for line in one.agent.text.splitlines() if f" {node.name} " in line]
+            raise Timeout(f"{error}; apiarmed: {armed!r}; found: {node.servers}; {sorted(logged)[-10:]}") from error
         return bool(node.key)
 
     def install(self, node, profile, candidates, chance):
@@ -165,12 +170,15 @@ class Racks:
             assert not node.new_key(server, KEY_TIMEOUT), f"{server} has handed out a second key"
             self.finishing.wait(chance.uniform(0, WORK))
 
-    def is_stored(self, node, profile, step):
-        """The first linearizable read decides."""
+    def stored(self, node):
+        """Returns its attributes in etcd, from the first linearizable read."""
         def read():
             return next(etcds).list(self.site.key(f"nodes/{node.name}/"), timeout=1)
         etcds = itertools.cycle(self.etcds)
-        stored = {key.key.rpartition("/")[2]: key.value for key in self.repeat(read, "etcd to answer")}
+        return {key.key.rpartition("/")[2]: key.value for key in self.repeat(read, "etcd to answer")}
+
+    def is_stored(self, node, profile, step):
+        stored = self.stored(node)
         wanted = {"state": {"state": "installing", "state_detail": "disk", "pendingprofile": profile},
                   "staged": {"pendingprofile": "", "stagedprofile": profile},
                   "complete": {"pendingprofile": "", "stagedprofile": "", "profile": profile}}[step]
