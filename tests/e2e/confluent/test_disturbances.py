@@ -13,7 +13,7 @@ import pytest
 from harness import shipped
 from harness.confluents import followers
 from harness.load import TIMEOUT, Refused, Writer
-from harness.racks import BREAKS, DELAYS, LOSES_ETCD, POWER, Racks
+from harness.racks import BREAKS, DELAYS, HANGS, LOSES_ETCD, POWER, Racks
 from harness.released import FORMER_BRIDGE, use_released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
@@ -35,7 +35,7 @@ FAULTS = {
     "the bridge of {} is killed": (BREAKS, lambda _, server: shipped.killed("bridge", server)),
     "the bridge of {} restarts": (BREAKS, lambda _, server: shipped.terminated("bridge", server)),
     "the bridge of {} stalls": (DELAYS, lambda _, server: shipped.stalled("bridge", server)),
-    "the confluent of {} stalls": (DELAYS, lambda _, server: shipped.stalled("confluent", server)),
+    "the confluent of {} stalls": (HANGS, lambda _, server: shipped.stalled("confluent", server)),
     "{} has no power": (POWER, shipped.without_power),
 }
 # What the product may kill, and from which duration of the fault on. Without a working bridge, confluent would offer

@@ -35,10 +35,12 @@ REBOOT = shipped.TTL  # from `nodedeploy` to the boot; real firmware takes much 
 BRIDGED = 8.5  # A report is answered in time if the outage that holds it back ends within this time.
 ELECTION = 6  # from the loss of one voter until etcd has a leader, and all members use another voter
 SPREAD = 1  # in which a change reaches a healthy confluent
+ANSWERED = 10  # A report is answered after this time, even if a candidate does not have it.
 RECOVERY = 3 * DEADLINE
 
 # What a fault does to its servers.
 DELAYS = "delays their writes"
+HANGS = "also lets requests queue up at their confluents"
 LOSES_ETCD = "also takes their voters from etcd"
 BREAKS = "leaves their confluents without a leader"
 POWER = "ends all their processes"
@@ -107,7 +109,7 @@ class Racks:
         self.faults.append(fault)
         yield
         fault.ended = time.monotonic()
-        if effect == DELAYS and bridge.dead:
+        if effect in (DELAYS, HANGS) and bridge.dead:
             fault.effect = BREAKS
 
     # what the nodes do
@@ -161,7 +163,7 @@ class Racks:
             request = node.call(step)
             node.staged |= step == "staged"
             for server in candidates:
-                offers = node.staged and node.step("offer", server, KEY_TIMEOUT)
+                offers = node.staged and self.offers_again(node, server)
                 assert not offers or self.is_left_alone(server), \
                     f"{server} offers a second installation after {request.server} has acknowledged {step}"
             assert step == "deploycfg" or self.is_stored(node, profile, step), \
@@ -169,6 +171,18 @@ class Racks:
             server = chance.choice(candidates)
             assert not node.new_key(server, KEY_TIMEOUT), f"{server} has handed out a second key"
             self.finishing.wait(chance.uniform(0, WORK))
+
+    def offers_again(self, node, server):
+        """A confluent that wakes from a long stall may answer a queued request, but not the next step of that boot."""
+        asked = time.monotonic()
+        if not node.step("offer", server, KEY_TIMEOUT):
+            return False
+        for fault in self.faults:
+            if fault.effect == HANGS and server in fault.servers and \
+                    fault.began + ANSWERED - SPREAD < asked < fault.ended + SPREAD:
+                self.repeat(lambda: time.monotonic() > fault.ended + SPREAD, "the next step of the boot", 0.1)
+                return node.step("offer", server, KEY_TIMEOUT)
+        return True
 
     def stored(self, node):
         """Returns its attributes in etcd, from the first linearizable read."""
