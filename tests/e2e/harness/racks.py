@@ -215,13 +215,6 @@ class Racks:
     def report(self, node, when, text):
         self.violations.append(f"{when - self.site.began:9.3f} {node.name}: {text}")
 
-    def print_log(self, request):
-        """The report of a failure has only the end of the logs."""
-        for process in request.server.agent.log:
-            for when, text in process.lines:
-                if request.began <= when <= request.ended and " audit: " not in text:
-                    print(f"{when - self.site.began:9.3f} [{request.server}] {text}")
-
     def recovered(self, fault, server):
         """Returns when the server proved to have caught up, by accepting a key that is newer than the fault."""
         return SPREAD + min((request.ended for node in self.nodes for request in node.requests
@@ -293,7 +286,8 @@ class Racks:
             else:
                 self.report(node, request.began, f"{request.step} at {request.server} has failed after "
                             f"{request.ended - request.began:.1f} s: {request.status}")
-                self.print_log(request)
+                # The report of a failure has only the end of the logs.
+                print(self.site.dump(request.began, request.ended))
             if request.status == LATE and request.step != "deploycfg":
                 self.check_late_report(node, profile, request)
         installed = {rack.name: len(rack.installed) for rack in self.racks}

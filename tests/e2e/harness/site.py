@@ -346,7 +346,7 @@ class Site:
                 found.append(str(error))
         return found
 
-    def dump(self):
+    def dump(self, since=0, until=float("inf")):
         """What happened, in order, for the report of a failed test."""
         lines = list(self.notes)
         for agent in self.agents:
@@ -361,7 +361,7 @@ class Site:
                           for t, text in process.lines[-40:]]
         lines.sort(key=lambda entry: entry[0])
         traces = self.confluents.traces() if self.confluents else ""
-        return "\n".join(f"{t - self.began:9.3f} {text}" for t, text in lines) + traces
+        return "\n".join(f"{t - self.began:9.3f} {text}" for t, text in lines if since <= t <= until) + traces
 
     def shut_down(self):
         """Ends all processes, and returns the complaints."""
