@@ -462,9 +462,10 @@ def test_a_deletion_does_not_count_on_one_offline_voter(new_site):
     assert answer.rc == 0, answer
 
 
-@pytest.mark.takes(70)
+@pytest.mark.takes(55)
+@pytest.mark.usefixtures("short_leases")
 def test_of_three_servers_that_leave_one_after_the_other_the_second_is_refused(new_site):
-    """The first one still has its lease then."""
+    """The first one still has its lease then. It has to end within the 30 s that the second one waits."""
     site = new_site(confluent=None)
     mgt1, mgt2, mgt3 = site.grown(3)
     other = site.agent("other", name="other")
