@@ -202,13 +202,14 @@ static void outage_watch_on_work(void *arg)
 	const usec_t now = loop_now(config->rt->loop);
 	const struct outage_inspection found = config->inspect(config->arg);
 	/* If a shared log disk is full, closing the consoles of all members would only add to the damage. */
-	const bool stays = found.impaired && !outage_watch_sees_sound_member(watch);
+	const bool spared = found.impaired && !outage_watch_sees_sound_member(watch);
 	const struct outage_facts facts = {
 		.set_up = found.set_up,
 		.works = !found.error,
 		.starting = found.starting,
 		.consoles_ended = guard_has_ended(config->guard),
-		.paused = orders_pause(config->orders) || stays,
+		.paused = orders_pause(config->orders),
+		.spared = spared,
 		.delay = config->rt->conf->hardware.delay,
 	};
 	struct coord_fence fence;

@@ -10,23 +10,25 @@ void outage_resume(struct outage *outage, enum outage_level level, usec_t age, u
 		.faulty = true,
 		.since = now - usec_max(age, 0),
 	};
+	outage->delay_since = outage->since;
 }
 
 static void outage_escalate(
 	struct outage *outage, const struct outage_facts *facts, usec_t grace, usec_t now)
 {
-	const usec_t down_at = outage->since + grace, due = outage->since + facts->delay;
+	const usec_t down_at = outage->since + grace, due = outage->delay_since + facts->delay;
+	const bool held = facts->paused || facts->spared;
 
 	if (outage->level == OUTAGE_NONE && now >= down_at)
 		outage->level = OUTAGE_DOWN;
 	/* during a pause no node would move, and somebody may be examining the program */
-	if (now >= due && !facts->paused)
+	if (now >= due && !held)
 		outage->suspended = true;
 	if (outage->suspended && facts->consoles_ended)
 		outage->level = OUTAGE_FAILED;
 	/* A start has its own time limits, and a kill would only make it begin again. */
-	outage->kill = outage->suspended && outage->level != OUTAGE_FAILED && !facts->paused &&
-		       !outage->starting;
+	outage->kill =
+		outage->suspended && outage->level != OUTAGE_FAILED && !held && !outage->starting;
 	outage->wakeup = now < down_at ? down_at : now < due ? due : USEC_NEVER;
 }
 
@@ -40,6 +42,9 @@ void outage_decide(struct outage *outage, const struct outage_facts *facts, usec
 		outage->relapsed = true;
 	if (!facts->works && !facts->starting)
 		outage->faulty = true;
+	if (!outage->begun || outage->spared)
+		outage->delay_since = now;
+	outage->spared = facts->spared;
 	outage->recovering = facts->works;
 	outage->starting = (facts->works || facts->starting) && !outage->relapsed;
 	if (!facts->set_up ||

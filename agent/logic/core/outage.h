@@ -8,6 +8,8 @@
  * time. An outage ends when the program has worked for the grace time, so one that crashes after each start fails, too.
  * An outage that was nothing but a start, as at a boot, ends as soon as the program works.
  *
+ * The delay begins again when a program is no longer spared. Otherwise the restart that repairs it would be killed.
+ *
  * Pure: no I/O, no clock.
  */
 #ifndef CORE_OUTAGE_H
@@ -28,6 +30,7 @@ struct outage_facts {
 	bool starting; /* it does not work yet, and nothing is known to be wrong with it */
 	bool consoles_ended;
 	bool paused; /* automatic moves are */
+	bool spared; /* its consoles can still be used, and no other member could take them */
 	usec_t delay;
 };
 
@@ -38,10 +41,11 @@ struct outage {
 	bool kill;	/* it may have some and does not work, so the guard has to end it */
 	bool starting;	/* the program starts, or works again: nobody has to do anything */
 	usec_t wakeup;	/* when to decide again at the latest */
-	bool begun, recovering;
+	bool begun, recovering, spared;
 	bool faulty;   /* the outage is more than a start */
 	bool relapsed; /* the program has worked during the outage, and failed again */
 	usec_t since, works_since;
+	usec_t delay_since;
 };
 
 /* Goes on with an outage that an earlier run of the agent has published, and that began `age` ago. */

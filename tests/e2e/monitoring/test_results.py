@@ -149,6 +149,7 @@ def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_si
         holds_for(lambda: site.etcd.get(site.key("outages/mgt1")), 15, "the outage goes on")
         wait_finding(mgt2.agent, "outage", "mgt1")
     restart_until_ok(site, mgt1, mgt2, mgt3)
+    assert not any("hardware.delay expired" in one.agent.text for one in site.servers)
 
 
 @pytest.mark.confluent

@@ -116,6 +116,21 @@ START_TEST(nothing_is_killed_during_a_pause)
 }
 END_TEST
 
+START_TEST(a_program_that_was_spared_has_the_whole_delay_for_its_restart)
+{
+	facts.spared = true;
+	facts.consoles_ended = false;
+	run(false, S(1000));
+	ck_assert(outage.level == OUTAGE_DOWN && !outage.suspended && !outage.kill);
+	facts.spared = false;
+	pass(facts.delay - 1);
+	ck_assert(outage.level == OUTAGE_DOWN && !outage.suspended && !outage.kill);
+	pass(1);
+	ck_assert(outage.suspended && outage.kill);
+	ck_assert_int_eq(now - outage.since, S(1000) + facts.delay);
+}
+END_TEST
+
 START_TEST(a_server_without_a_program_has_no_outage)
 {
 	facts.set_up = false;
@@ -208,6 +223,7 @@ static Suite *outage_suite(void)
 	tcase_add_test(tc, a_load_that_ends_just_before_the_delay_costs_nothing);
 	tcase_add_test(tc, nodes_stay_until_the_consoles_have_ended);
 	tcase_add_test(tc, nothing_is_killed_during_a_pause);
+	tcase_add_test(tc, a_program_that_was_spared_has_the_whole_delay_for_its_restart);
 	tcase_add_test(tc, a_server_without_a_program_has_no_outage);
 	tcase_add_test(tc, a_restart_of_the_agent_neither_ends_an_outage_nor_prolongs_it);
 	tcase_add_test(tc, a_short_delay_shortens_the_grace_time);
