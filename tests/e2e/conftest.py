@@ -9,6 +9,7 @@ import os
 import shutil
 import signal
 import sys
+import threading
 import warnings
 
 import pytest
@@ -35,8 +36,10 @@ ETCDS = [pytest.param(BuiltIn(), id="built-in"), pytest.param(External(), id="ex
 # Without sanitizers, glibc overwrites what is freed, so that a later use of it fails. Its cache would bypass that.
 PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"}
 
-# A shell's job in the background ignores it, and so would all that is started here.
-signal.signal(signal.SIGINT, signal.default_int_handler)
+# A shell's job in the background ignores it, and so would all that is started here. A worker of xdist inherits the
+# setting, and sometimes runs in a thread that may not change it.
+if threading.current_thread() is threading.main_thread():
+    signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_report_header():
