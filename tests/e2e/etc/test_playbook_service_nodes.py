@@ -148,6 +148,8 @@ def expect_deploying(rack):
     head, server = rack.servers.values()
     assert json.loads(head.type("collective show --json"))["nonvoting"] == ["sn1"]
     assert head.type("nodelist collective.manager=sn1") == "n1\nn2\n"
+    # After its start, confluent scans the network for some seconds before it opens the last of its ports.
+    repeat(server, "ss -Hlun sport = 1900 | grep .")
     assert re.search("ok +the boot images.*\n *ok +web server, TFTP", head.type("collective check"))
     assert head.has("/var/lib/confluent/public/site/ssh/sn1.rootpubkey")
     server.type(SIGN)
