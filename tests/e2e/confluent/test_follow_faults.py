@@ -38,13 +38,18 @@ def holders(servers, node):
     return [server.title for server in servers if node in server.state()["consoles"]]
 
 
+def next_holders(servers, node):
+    """Waits for one. A new manager also reconnects the console a few seconds after the former one has closed it."""
+    return wait_until(lambda: holders(servers, node), DEADLINE, f"a member to have the console of {node}")
+
+
 @pytest.mark.takes(20)
 def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
     first, second, third = following.servers
     arm(following, "q1")
     node = Installer("q1", first.state()["uuid"])
     second.agent.network("blackhole")
-    wait_until(lambda: holders([first, third], "n2"), DEADLINE, "another member to open the console")
+    next_holders([first, third], "n2")
     second.has_consoles()
     assert not node.step("offer", second) and not node.step("search", second) and not node.step("key", second)
     carry_out(node, "key", [first])
@@ -55,7 +60,7 @@ def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
     second.agent.network("pass")
     wait_until(lambda: node.check(second) or node.step("deploycfg", second), DEADLINE, "mgt2 to serve the node")
     assert not node.step("offer", second) and node.step("complete", second)
-    assert len(holders(following.servers, "n2")) == 1
+    assert len(next_holders(following.servers, "n2")) == 1
     following.run("noderemove q1")
 
 
@@ -65,12 +70,12 @@ def test_consoles_and_requests_go_on_when_a_member_is_lost(following):
     for name in PROCESSES["member"]:
         second.process(name).kill()
     assert re.search("mgt2 (is|went) unreachable", first.error("n2"))
-    (manager,) = wait_until(lambda: holders([first, third], "n2"), DEADLINE, "another member to open the console")
+    (manager,) = next_holders([first, third], "n2")
     for server in (first, third):
         server.has("n2", "collective.manager", manager)
         assert server.ask("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
     following.heal()
-    assert holders(following.servers, "n2") == [manager]
+    assert next_holders(following.servers, "n2") == [manager]
 
 
 @pytest.mark.takes(5)
