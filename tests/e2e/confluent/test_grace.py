@@ -48,11 +48,6 @@ def has_console(server):
     return "n2" in server.state()["consoles"]
 
 
-def guard_deadline(server):
-    with open(server.agent.config["hardware"]["guard"] + ".deadline", encoding="ascii") as f:
-        return int(f.read().split()[1]) / 1e6
-
-
 @pytest.mark.takes(40)
 @pytest.mark.alone
 def test_consoles_stay_while_nobody_has_quorum_also_over_a_restart_of_the_agent(site):
@@ -87,7 +82,7 @@ def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
         server.has_consoles()
         assert boottime() - began > GRACE
         reaches(server, "closed")
-        wait_until(lambda: guard_deadline(server) == 0, DEADLINE, "the guard to be disarmed")
+        wait_until(lambda: server.guard.deadline() == 0, DEADLINE, "the guard to be disarmed")
         assert "suspended" in server.value("n2", "console.method")
         assert server.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
 
@@ -96,9 +91,9 @@ def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
 def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_hangs(site):
     server = site.servers[1]
     with shipped.stalled("agent", server):
-        assert guard_deadline(server) > boottime()
+        assert server.guard.deadline() > boottime()
         server.has_consoles()
-        wait_until(lambda: guard_deadline(server) == 0, DEADLINE, "the guard to be disarmed")
+        wait_until(lambda: server.guard.deadline() == 0, DEADLINE, "the guard to be disarmed")
 
 
 @pytest.mark.takes(25)
@@ -130,7 +125,7 @@ def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site
 def test_history_says_why_a_confluent_that_hung_during_a_deployment_was_killed(site):
     server = site.servers[1]
     server.agent.run("nodeattrib probe deployment.apiarmed=once")
-    wait_until(lambda: guard_deadline(server) < boottime() + site.ttl + GRACE, DEADLINE, "the earlier deadline")
+    wait_until(lambda: server.guard.deadline() < boottime() + site.ttl + GRACE, DEADLINE, "the earlier deadline")
     hung = server.process("confluent")
     hung.expected_exit = True
     hung.stop()

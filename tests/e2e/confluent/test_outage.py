@@ -24,11 +24,13 @@ class Server:
         world.options["hardware"] = {"socket": self.socket, "unit": self.group.path, "delay": DELAY,
                                      "guard": os.path.join(home, "guard.sock")}
         self.agent = world.add(first.agent, title) if first else world.found()[0]
-        self.program = None
+        self.program = self.guard = None
         self.start_program()
         self.guard = Guard(AGENT, self.agent.config_file, self.agent.config["hardware"]["guard"])
 
     def start_program(self):
+        if self.guard:
+            self.guard.wait_until_idle()
         self.program = StandIn(self.socket)
         self.group.add(self.program.process)
 

@@ -50,6 +50,7 @@ class Server:
         self.losable = ()  # see may_lose()
         self.folder, self.port, self.socket = self.place()
         self.group = Group(os.path.join(agent.home, "group"), LIST)
+        self.guard = None
         self.processes, self.log = {}, []
         make_certificate(self.folder)
         with open(os.open(agent.path("confluent-master.key"), os.O_CREAT | os.O_WRONLY, 0o600), "w",
@@ -84,10 +85,13 @@ class Server:
             return
         enter, program = self.agent.enter, self.helper_program
         if name == "guard":
-            process = Guard(program, self.agent.config_file, self.agent.config["hardware"]["guard"], enter).process
+            self.guard = Guard(program, self.agent.config_file, self.agent.config["hardware"]["guard"], enter)
+            process = self.guard.process
         elif name == "bridge":
             process = start_bridge(self.agent, program)
         else:
+            if self.guard:
+                self.guard.wait_until_idle()
             process = self.start_confluent()
             self.group.add(process)
         process.owner, process.may_end = self.title, name in self.losable

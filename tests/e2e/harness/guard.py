@@ -78,6 +78,12 @@ class Guard:
         with open(self.path + ".deadline", encoding="ascii") as f:
             return int(f.read().split()[1]) / 1e6
 
+    def wait_until_idle(self):
+        """Call it before a restart of the program. The guard kills until it has seen the group empty, so it would also
+        kill a successor that comes within milliseconds. On a real server, RestartSec= separates the two."""
+        wait_until(lambda: self.process.dead or self.process.stopped or not 0 < self.deadline() <= boottime(), 30,
+                   "the guard to finish its kill")
+
     def send(self, data, answered=True):
         """One datagram; the answer: (error number, deadline in seconds)."""
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as client:

@@ -7,7 +7,9 @@ import sys
 
 import pytest
 
+from harness import shipped
 from harness.confluents import StandIns
+from harness.guard import boottime
 from harness.paths import TOP
 from harness.process import Died, take_unplanned_ends
 
@@ -73,6 +75,21 @@ def test_a_declaration_holds_only_for_its_service_and_its_block(site):
         crash(server.process("guard"))
     crash(server.process("confluent"))
     assert sorted(text.split()[1] for text in take_unplanned_ends()) == ["confluent", "guard"]
+    site.heal()
+
+
+def test_the_successor_of_a_killed_confluent_survives_that_kill(site):
+    server, = site.servers
+    # Agent and bridge would set the guard's deadline, too.
+    with shipped.stalled("agent", server), shipped.stalled("bridge", server):
+        for _ in range(10):
+            server.process("confluent").expect_exit()
+            server.guard.arm(boottime())
+            server.process("confluent").wait(10)
+            server.start("confluent")
+            # The guard answers only when its kill is over.
+            server.guard.arm(0)
+            assert not server.process("confluent").dead
     site.heal()
 
 

@@ -180,8 +180,8 @@ def test_a_path_that_others_can_change_is_a_finding_and_prevents_no_start(new_si
 def run_release(server, release):
     """Agent, guard and bridge are those of the release at first."""
     agent = released.use_released(server.agent, True, release)
-    server.processes["guard"] = Guard(agent.program, agent.config_file, agent.config["hardware"]["guard"],
-                                      agent.enter).process
+    server.guard = Guard(agent.program, agent.config_file, agent.config["hardware"]["guard"], agent.enter)
+    server.processes["guard"] = server.guard.process
     server.processes["bridge"] = start_bridge(agent)
     server.log += server.processes.values()
 
