@@ -17,7 +17,8 @@ struct outcome {
 	char *error;				 /* of the request; NULL: none */
 	enum outcome_console console;
 	usec_t console_since;
-	bool down; /* the console was seen to be, for OUTCOMES_CONNECT */
+	bool down;		 /* the console was seen to be, for OUTCOMES_CONNECT */
+	bool down_after_request; /* the console was seen to be, however briefly */
 	char node[];
 };
 
@@ -58,6 +59,7 @@ static void outcome_forget_request(struct outcome *one)
 {
 	free(TAKE(one->error));
 	one->request_expires = 0;
+	one->down_after_request = false;
 }
 
 void outcomes_note_request(struct outcomes *o, const char *node, const char *error, usec_t now)
@@ -72,15 +74,22 @@ void outcomes_note_request(struct outcomes *o, const char *node, const char *err
 	}
 }
 
+/* Consoles are polled, so one that is now found connected may have logged in before the request failed. If the order is not
+ * known, only the end of a long disconnection counts as a recovery. */
+static bool outcome_has_recovered(const struct outcome *one, usec_t now)
+{
+	return one->console == OUTCOME_CONSOLE_DOWN &&
+	       (one->down_after_request || now >= one->console_since + OUTCOMES_CONNECT);
+}
+
 void outcomes_note_console(
 	struct outcomes *o, const char *node, enum outcome_console console, usec_t now)
 {
 	struct outcome *one = outcome_get(o, node);
 
-	/* The BMC has accepted a login since. */
-	if (one->error && one->console == OUTCOME_CONSOLE_DOWN &&
-		console == OUTCOME_CONSOLE_CONNECTED)
+	if (one->error && console == OUTCOME_CONSOLE_CONNECTED && outcome_has_recovered(one, now))
 		outcome_forget_request(one);
+	one->down_after_request = console == OUTCOME_CONSOLE_DOWN;
 	if (console != one->console)
 		one->console_since = now;
 	one->console = console;

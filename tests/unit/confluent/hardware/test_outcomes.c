@@ -110,6 +110,22 @@ START_TEST(it_ends_with_a_request_a_console_or_time)
 }
 END_TEST
 
+START_TEST(a_login_that_may_be_older_than_the_failure_does_not_end_it)
+{
+	const bool polled_between = _i;
+
+	consoles(1, 2, OUTCOME_CONSOLE_DOWN);
+	now += USEC_PER_SEC;
+	request(1, 2, "Temporary failure in name resolution");
+	now += USEC_PER_SEC;
+	if (polled_between)
+		consoles(1, 2, OUTCOME_CONSOLE_DOWN);
+	now += USEC_PER_SEC;
+	consoles(1, 2, OUTCOME_CONSOLE_CONNECTED);
+	ck_assert_int_eq(is_failing(), !polled_between);
+}
+END_TEST
+
 START_TEST(the_example_stays_while_it_holds)
 {
 	consoles(1, 10, OUTCOME_NO_CONSOLE);
@@ -135,6 +151,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, open_consoles_excuse_a_dead_chassis_but_no_dead_resolver);
 	tcase_add_test(t, consoles_get_time_to_connect);
 	tcase_add_loop_test(t, it_ends_with_a_request_a_console_or_time, 0, 3);
+	tcase_add_loop_test(t, a_login_that_may_be_older_than_the_failure_does_not_end_it, 0, 2);
 	tcase_add_test(t, the_example_stays_while_it_holds);
 	suite_add_tcase(s, t);
 	return s;
