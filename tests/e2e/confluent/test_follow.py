@@ -472,11 +472,7 @@ def test_a_restart_of_the_agent_causes_no_load_and_loses_no_write(following, end
 def test_the_deadline_of_the_last_run_does_not_end_a_confluent_that_starts(following):
     """The sequence of `hardware enable`, and of `systemctl restart collectived confluent`."""
     server = following.servers[1]
-
-    def deadline():
-        with open(server.agent.config["hardware"]["guard"] + ".deadline", encoding="ascii") as f:
-            return int(f.read().split()[1])
-
+    deadline = server.guard.deadline
     wait_until(deadline, DEADLINE, "the guard to be armed")
     assert server.agent.process.term() == 0
     server.process("confluent").kill()
