@@ -34,6 +34,7 @@ RETRY = 2  # A real node pauses for 10 s before it asks for a key again, and wou
 REBOOT = shipped.TTL  # from `nodedeploy` to the boot; real firmware takes much longer
 BRIDGED = 8.5  # A report is answered in time if the outage that holds it back ends within this time.
 ELECTION = 6  # from the loss of one voter until etcd has a leader, and all members use another voter
+DROPOUT = 6.5  # Release 0.5.0 waits for an offline member until it has had its own lease for this long.
 SPREAD = 1  # in which a change reaches a healthy confluent
 ANSWERED = 10  # A report is answered after this time, even if a candidate does not have it.
 RECOVERY = 3 * DEADLINE
@@ -222,15 +223,18 @@ class Racks:
                             default=fault.ended + DEADLINE)
 
     def held_until(self, request):
-        """Returns the end of the last fault that may have kept the server from storing the request's writes."""
+        """Returns until when faults may have kept the server from completing the request's writes."""
         ends = [0]
         for fault in self.faults:
             if fault.began > request.ended:
                 break
-            # A member of a former release waits for all others.
-            if request.server in fault.servers or request.server.helper_program != AGENT:
+            costs_voter = fault.effect in (LOSES_ETCD, POWER) and fault.servers[0] in self.heads
+            # A member of a former release waits for all others, also while they recover from the loss of a lease.
+            if request.server.helper_program != AGENT:
+                ends.append(fault.ended + (DROPOUT if costs_voter else 0))
+            elif request.server in fault.servers:
                 ends.append(fault.ended)
-            elif fault.effect in (LOSES_ETCD, POWER) and fault.servers[0] in self.heads:
+            elif costs_voter:
                 ends.append(fault.ended if fault.servers[1:] else min(fault.ended, fault.began + ELECTION))
         return max(ends)
 
