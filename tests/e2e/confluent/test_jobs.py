@@ -218,8 +218,10 @@ while "osimage" in sys.argv[0] and os.path.exists("/root/hold"):
 
 
 @pytest.mark.takes(40)
+@pytest.mark.alone
 @pytest.mark.real_confluent
 def test_the_jobs_of_the_real_confluent(new_site, each_etcd, tmp_path):
+    """A refusal names only the jobs that confluent has listed within 15 s."""
     site = new_site(etcd=each_etcd).start(2)
     mgt1, mgt2 = site.servers
     on_mgt2 = "collective.manager=mgt2", "collective.managercandidates=mgt1,mgt2"
