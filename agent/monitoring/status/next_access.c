@@ -18,6 +18,7 @@ struct next_access {
 	struct loop *loop;
 	struct etcdconf *settings;
 	char *key;
+	struct etcd *running; /* the member's */
 	struct http *http;
 	struct etcd *etcd;
 	struct etcd_call *call;
@@ -66,10 +67,14 @@ static void next_access_on_running_client(const struct etcd_result *result, void
 		a->rc = -EAGAIN;
 	else
 		a->rc = etcd_new(&a->etcd, a->loop, a->http, &config, &a->error);
-	if (a->rc < 0)
+	if (a->rc < 0) {
 		loop_defer_schedule(a->end);
-	else
-		next_access_read(a, a->etcd, next_access_on_new_client);
+		return;
+	}
+	/* All members test at the same moment, and their password hashes could stall etcd. The token is proof enough, because
+	 * etcd revokes it when the password changes. */
+	etcd_copy_token(a->etcd, a->running);
+	next_access_read(a, a->etcd, next_access_on_new_client);
 }
 
 struct next_access *next_access_new(struct loop *loop, struct member *member,
@@ -80,7 +85,8 @@ struct next_access *next_access_new(struct loop *loop, struct member *member,
 	*a = (struct next_access){.loop = loop, .settings = settings, .done = done, .arg = arg};
 	a->key = xasprintf("%s" KEY_COLLECTIVE, settings->prefix);
 	a->end = loop_defer_new(loop, next_access_on_end, a);
-	next_access_read(a, member_etcd(member), next_access_on_running_client);
+	a->running = member_etcd(member);
+	next_access_read(a, a->running, next_access_on_running_client);
 	return a;
 }
 

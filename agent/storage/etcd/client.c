@@ -4,6 +4,7 @@
 #include "config.h"
 #include "etcd/client.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -632,9 +633,22 @@ bool etcd_set_password(struct etcd *etcd, const char *password)
 		return false;
 	secret_free(etcd->password);
 	etcd->password = xstrdup(password);
+	etcd->passwords++;
 	/* endpoints may have refused the former one */
 	loop_timer_after(etcd->recheck, 0);
 	return true;
+}
+
+void etcd_copy_token(struct etcd *etcd, const struct etcd *from)
+{
+	const struct endpoint *source = from->endpoints[from->current];
+	struct endpoint *same = find_endpoint(etcd->endpoints, etcd->n, source->url);
+
+	if (!same || source->login_password != from->passwords ||
+		!text_eq(etcd->user, from->user) || !text_eq(etcd->password, from->password))
+		return;
+	assert(!same->token);
+	same->token = xstrdup_null(source->token);
 }
 
 int etcd_reconfigure(struct etcd *etcd, const struct etcd_config *config, struct err *err)

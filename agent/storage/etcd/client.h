@@ -97,6 +97,9 @@ int etcd_reconfigure(
 	struct etcd *etcd, const struct etcd_config *config, struct err *err) MUST_CHECK;
 /* Uses this password from the next log-in on. False: it is the same, or the client has no user. */
 bool etcd_set_password(struct etcd *etcd, const char *password);
+/* Spares a client that has made no call yet the log-in at the current endpoint of `from`, if the
+ * token there was issued for the same user and password. */
+void etcd_copy_token(struct etcd *etcd, const struct etcd *from);
 /* Completes the calls under way (UNKNOWN if sent, else REFUSED); calls that their callbacks start
  * are dropped. Free watches and syncs before, and the http after. */
 void etcd_free(struct etcd *etcd);

@@ -49,6 +49,11 @@ struct endpoint {
 	bool was_ready;	     /* it was ready once, so its prefix is known */
 	int64_t known;	     /* guard.revision when the request for the identity was sent */
 
+	/* the last log-in */
+	usec_t login_sent_at;
+	usec_t login_took;	 /* until its answer or its failure */
+	unsigned login_password; /* etcd->passwords when it was sent */
+
 	struct etcd_header header; /* of the last good answer */
 	uint64_t requests, failures;
 
@@ -88,6 +93,7 @@ struct etcd {
 	size_t n_calls;
 	struct loop_timer *recheck;
 	char *user, *password;
+	unsigned passwords; /* counts the changes of the password */
 	char *ca, *certificate, *key;
 	bool builtin;
 	char *identity_key;

@@ -15,10 +15,13 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "io/loop.h"
 
 #define STEP_TIMEOUT USEC_PER_SEC
-#define LOGIN_TIMEOUT                                                                              \
-	(3 * USEC_PER_SEC) /* a password hash takes etcd up to 0.3 s, and log-ins queue up */
+/* A password hash takes etcd up to 0.3 s, and log-ins queue up. */
+#define LOGIN_TIMEOUT_MIN (3 * USEC_PER_SEC)
+#define LOGIN_TIMEOUT_MAX (60 * USEC_PER_SEC)
+#define LOGIN_PATIENCE	  4
 /* A token of a later etcd state makes requests hang, so a token is dropped after so many failures
  * in a row. */
 #define BREAKS_OF_A_BAD_TOKEN 2
@@ -116,6 +119,7 @@ static bool session_take_login(
 	CLEANUP(etcd_reply_done) struct etcd_reply reply = {.token = NULL};
 	struct err err = {""};
 
+	endpoint->login_took = loop_now(endpoint->etcd->loop) - endpoint->login_sent_at;
 	if (etcd_http_failed(response, error)) {
 		endpoint->auth_off = error->kind == ETCD_ERROR_AUTH_OFF;
 		return endpoint->auth_off;
@@ -198,6 +202,15 @@ static void session_on_step(const struct http_response *response, void *arg)
 		session_do_fail(endpoint, &error);
 }
 
+/* etcd finishes the hash of an abandoned log-in. With a fixed timeout, members that log in together
+ * could ask faster than it hashes, and none would ever get a token. */
+static usec_t session_login_timeout(const struct endpoint *endpoint)
+{
+	const usec_t timeout = LOGIN_PATIENCE * endpoint->login_took;
+
+	return usec_min(usec_max(timeout, LOGIN_TIMEOUT_MIN), LOGIN_TIMEOUT_MAX);
+}
+
 static int session_send_login(struct endpoint *endpoint, struct etcd_http *what, struct err *err)
 {
 	struct buf body = BUF_INIT(ETCD_SMALL_ANSWER);
@@ -206,7 +219,9 @@ static int session_send_login(struct endpoint *endpoint, struct etcd_http *what,
 	what->path = "/auth/authenticate";
 	what->body = body.data;
 	what->body_len = body.len;
-	what->timeout = LOGIN_TIMEOUT;
+	what->timeout = session_login_timeout(endpoint);
+	endpoint->login_password = endpoint->etcd->passwords;
+	endpoint->login_sent_at = loop_now(endpoint->etcd->loop);
 	if (rc == 0)
 		rc = etcd_http_send(&endpoint->request, endpoint, what, err);
 	buf_wipe(&body);

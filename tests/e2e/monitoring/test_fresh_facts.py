@@ -4,7 +4,9 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
+import urllib.request
 
 import pytest
 
@@ -85,6 +87,21 @@ def test_a_password_that_only_the_next_start_would_use(new_site):
     assert warnings(mgt1) == {"next_start"}
     mgt1.use_password("app", "apppw")
     assert not why_no_start(mgt1, "mgt1")
+
+
+def test_an_unchanged_password_is_not_hashed_again(new_site):
+    """Log-ins of all members at once can cost a small etcd its leases."""
+    def logins():
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"{site.cluster.members[0].url}/metrics", timeout=30) as page:
+            return int(re.search(r'grpc_server_started_total{grpc_method="Authenticate".*} (\d+)',
+                                 page.read().decode())[1])
+    site = new_site(etcd=External(auth=True), confluent=None)
+    mgt1, _ = site.found()
+    wait_ok(mgt1)
+    before = logins()
+    assert not why_no_start(mgt1, "mgt1") and not warnings(mgt1)
+    assert logins() == before > 0
 
 
 @pytest.mark.slow

@@ -65,6 +65,79 @@ START_TEST(a_log_in_that_does_not_help_ends)
 }
 END_TEST
 
+struct held_logins {
+	struct fake_request *last;
+	unsigned count;
+	bool repeated;
+};
+
+static bool hold_login(struct fake *fake UNUSED, struct fake_request *request, const char *path,
+	const char *body UNUSED, void *arg)
+{
+	struct held_logins *held = arg;
+
+	if (!text_eq(path, "/v3/auth/authenticate"))
+		return false;
+	held->last = request;
+	held->count++;
+	held->repeated = held->count > 1;
+	return true;
+}
+
+START_TEST(a_log_in_that_has_timed_out_gets_more_time)
+{
+	const struct etcd_call_options options = {.timeout = 60 * USEC_PER_SEC};
+	struct held_logins held = {0};
+
+	setup_begin(&s, 1);
+	setup_client(&s, "app", "secret");
+	s.fakes[0].script = hold_login;
+	s.fakes[0].arg = &held;
+	setup_get(&s, &options);
+	fake_run_until(s.loop, &held.repeated, "the log-in was repeated");
+	/* The first one was abandoned after 3 s. */
+	fake_run_for(s.loop, 4 * USEC_PER_SEC);
+	ck_assert_uint_eq(held.count, 2);
+	fake_answer(held.last, 200, "{%s,\"token\":\"late\"}", fake_header(&s.fakes[0]));
+	setup_wait(&s);
+	assert_outcome(&s, ETCD_OK);
+	ck_assert_ptr_nonnull(strstr(s.fakes[0].headers, "Authorization: late\r\n"));
+	setup_end(&s);
+}
+END_TEST
+
+static const struct {
+	const char *reloaded;	     /* the password that the first client gets after its log-in */
+	const char *user, *password; /* of the second client */
+	unsigned logins;
+} second_clients[] = {
+	{"secret", "app", "secret", 1},
+	{"secret", "app", "other", 2},
+	{"secret", "other", "secret", 2},
+	{"other", "app", "other", 2},
+};
+
+START_TEST(a_token_is_copied_only_for_the_credentials_that_it_proves)
+{
+	struct etcd *first;
+
+	setup_begin(&s, 1);
+	setup_client(&s, "app", "secret");
+	setup_get(&s, NULL);
+	setup_wait(&s);
+	first = s.etcd;
+	etcd_set_password(first, second_clients[_i].reloaded);
+	setup_client(&s, second_clients[_i].user, second_clients[_i].password);
+	etcd_copy_token(s.etcd, first);
+	etcd_free(first);
+	setup_get(&s, NULL);
+	setup_wait(&s);
+	assert_outcome(&s, ETCD_OK);
+	ck_assert_uint_eq(s.fakes[0].logins, second_clients[_i].logins);
+	setup_end(&s);
+}
+END_TEST
+
 START_TEST(log_ins_refused_and_needless)
 {
 	struct failure wrong = {"/v3/auth/authenticate", 400,
@@ -217,6 +290,9 @@ static Suite *suite(void)
 
 	tcase_add_test(t, a_log_in_is_made_for_each_endpoint);
 	tcase_add_test(t, a_log_in_that_does_not_help_ends);
+	tcase_add_test(t, a_log_in_that_has_timed_out_gets_more_time);
+	tcase_add_loop_test(t, a_token_is_copied_only_for_the_credentials_that_it_proves, 0,
+		ARRAY_SIZE(second_clients));
 	tcase_add_test(t, log_ins_refused_and_needless);
 	tcase_add_test(t, users_that_just_changed_are_no_failure);
 	tcase_add_test(t, another_cluster_is_never_written_to);
