@@ -165,8 +165,12 @@ static bool session_may_repeat(struct endpoint *endpoint, const struct etcd_erro
 	if (endpoint->repeats >= REPEATS_MAX)
 		return false;
 	endpoint->repeats++;
-	if (error->kind == ETCD_ERROR_AUTH_OLD)
+	if (error->kind == ETCD_ERROR_AUTH_OLD) {
+		/* A JWT from before the change stays invalid. */
+		if (endpoint->repeats == REPEATS_MAX)
+			etcd_session_token_refused(endpoint);
 		return true;
+	}
 	if (error->kind != ETCD_ERROR_TOKEN || !endpoint->etcd->user)
 		return false;
 	etcd_session_token_refused(endpoint);

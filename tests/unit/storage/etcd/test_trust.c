@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include "base/text.h"
+#include "etcd/client_private.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/storage/etcd/etcd_setup.h"
 
@@ -181,6 +182,33 @@ START_TEST(users_that_just_changed_are_no_failure)
 }
 END_TEST
 
+/* etcd answers a JWT like this for ever, once any user or role has changed. */
+static bool refuse_first_token(struct fake *fake, struct fake_request *request,
+	const char *path UNUSED, const char *body UNUSED, void *arg UNUSED)
+{
+	if (!strstr(fake->headers, "Authorization: token.1\r\n"))
+		return false;
+	fake_answer(request, 400,
+		"{\"code\":3, \"message\":\"etcdserver: revision of auth store is old\"}");
+	return true;
+}
+
+START_TEST(the_check_of_an_endpoint_replaces_an_outdated_token)
+{
+	setup_begin(&s, 1);
+	setup_client(&s, "app", "secret");
+	setup_get(&s, NULL);
+	setup_wait(&s);
+	s.fakes[0].script = refuse_first_token;
+	etcd_session_check(s.etcd->endpoints[0]);
+	setup_get(&s, NULL);
+	setup_wait(&s);
+	assert_outcome(&s, ETCD_OK);
+	ck_assert_uint_eq(s.fakes[0].logins, 2);
+	setup_end(&s);
+}
+END_TEST
+
 START_TEST(another_cluster_is_never_written_to)
 {
 	const struct etcd_call_options options = {.timeout = 300 * USEC_PER_MSEC};
@@ -295,6 +323,7 @@ static Suite *suite(void)
 		ARRAY_SIZE(second_clients));
 	tcase_add_test(t, log_ins_refused_and_needless);
 	tcase_add_test(t, users_that_just_changed_are_no_failure);
+	tcase_add_test(t, the_check_of_an_endpoint_replaces_an_outdated_token);
 	tcase_add_test(t, another_cluster_is_never_written_to);
 	tcase_add_test(t, a_member_that_lags_behind_is_ignored);
 	tcase_add_test(t, a_store_that_went_back_is_reported);
