@@ -26,7 +26,8 @@ class Connection:
 class HttpProxy(Proxy):
     """on_request(proxy, connection, path, body) and on_answer(proxy, connection, data) are called in the
     proxies' thread, before the bytes go on; who raises ConnectionResetError keeps them back and ends
-    the connection. Either may be None."""
+    the connection. A reset also discards earlier bytes that are still on their way to a slow reader. If
+    on_answer() raises EOFError instead, the connection ends after these. Either may be None."""
 
     on_request = on_answer = None
 
@@ -80,7 +81,11 @@ class HttpProxy(Proxy):
                     writer.write_eof()
                 return
             if self.on_answer:
-                self.on_answer(self, connection, data)
+                try:
+                    self.on_answer(self, connection, data)
+                except EOFError:
+                    writer.write_eof()
+                    return
             self.bytes_down += len(data)
             writer.write(data)
             await writer.drain()

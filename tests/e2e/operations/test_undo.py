@@ -268,23 +268,25 @@ def test_a_broken_watch_is_resumed(new_site):
     site.run("nodedefine n[1:1000] info.note=" + "x" * 2000)
     before = keys(site)
     site.run("noderemove everything")
-    starts, limits = [], []
+    starts, cuts = [], []
 
     def on_request(_, connection, __, body):
         if connection.watch and b"prev_kv" in body:
             starts.append(int(json.loads(body)["create_request"]["start_revision"]))
-            connection.note = limits.pop() if limits else None
+            connection.note = cuts.pop(0) if cuts else None
 
     def on_answer(_, connection, data):
         if connection.note is not None:
-            connection.note -= len(data)
-            if connection.note < 0:
-                raise ConnectionResetError
+            left, ending = connection.note
+            if len(data) > left:
+                raise ending
+            connection.note = left - len(data), ending
 
     first.proxies[0].on_request, first.proxies[0].on_answer = on_request, on_answer
-    limits[:] = [1000] * 100
+    cuts[:] = [(1000, ConnectionResetError)] * 100
     assert "nothing was changed" in undo(site, rc=1).err and not site.stored("n1", "groups")
-    starts[:], limits[:] = [], [2_500_000, 0]
+    # The third watch starts later only if the agent has received what the second one carried.
+    starts[:], cuts[:] = [], [(0, ConnectionResetError), (2_500_000, EOFError)]
     assert "1000 nodes are back" in undo(site).out and keys(site) == before
     assert len(starts) == 3 and starts[0] == starts[1] < starts[2]
 
