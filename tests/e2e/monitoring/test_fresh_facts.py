@@ -4,15 +4,14 @@ import contextlib
 import glob
 import json
 import os
-import re
 import shutil
-import urllib.request
 
 import pytest
 
 from harness.edits import content, option
 from harness.hosting import External
 from harness.released import use_released
+from harness.traffic import Traffic
 from harness.wait import wait_until
 
 
@@ -91,17 +90,12 @@ def test_a_password_that_only_the_next_start_would_use(new_site):
 
 def test_an_unchanged_password_is_not_hashed_again(new_site):
     """Log-ins of all members at once can cost a small etcd its leases."""
-    def logins():
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"{site.cluster.members[0].url}/metrics", timeout=30) as page:
-            return int(re.search(r'grpc_server_started_total{grpc_method="Authenticate".*} (\d+)',
-                                 page.read().decode())[1])
     site = new_site(etcd=External(auth=True), confluent=None)
     mgt1, _ = site.found()
     wait_ok(mgt1)
-    before = logins()
+    before = Traffic.of(site).logins
     assert not why_no_start(mgt1, "mgt1") and not warnings(mgt1)
-    assert logins() == before > 0
+    assert Traffic.of(site).logins == before > 0
 
 
 @pytest.mark.slow
