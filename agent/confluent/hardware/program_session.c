@@ -19,7 +19,6 @@
 
 #define NO_QUORUM "no quorum: consoles are closed until it is restored (collective show)"
 #define CLOSED	  "the node's manager has closed its consoles for now (collective status)"
-#define NO_METHOD "[The console.method attribute for this node is not configured"
 #define ELSEWHERE "another member manages the node"
 
 struct program_session {
@@ -124,7 +123,7 @@ static bool session_reports_no_method(const struct frame *frame)
 	/* while confluent has no leader, the report is empty */
 	static const char empty[] = "\033[1;1H[]";
 
-	return memmem(frame->body, frame->len, NO_METHOD, strlen(NO_METHOD)) ||
+	return memmem(frame->body, frame->len, MIRROR_NO_METHOD, strlen(MIRROR_NO_METHOD)) ||
 	       memmem(frame->body, frame->len, MIRROR_CLOSED, strlen(MIRROR_CLOSED)) ||
 	       memmem(frame->body, frame->len, empty, strlen(empty));
 }

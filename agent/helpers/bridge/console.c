@@ -7,6 +7,7 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -15,6 +16,7 @@
 #include "bridge/message.h"
 #include "io/loop.h"
 #include "io/stream.h"
+#include "model/placeholders.h"
 
 #define CHUNK	  ((size_t)64 << 10)
 #define PAUSE_MIN (125 * USEC_PER_MSEC)
@@ -40,6 +42,8 @@ struct console {
 	char *dial_source; /* its address and port */
 	bool started;	   /* confluent has got the frame `started` */
 	bool interrupted;  /* the user sees the state `connecting` */
+	bool connected;	   /* the manager has reported that it is connected to the node */
+	bool (*has_method)(const char *node, void *arg);
 	void (*ended)(void *arg);
 	void *arg;
 };
@@ -161,10 +165,33 @@ static void console_check_start(struct console *c, const struct frame *frame)
 	if (!c->started)
 		pass_frame(frame, c->pipe, c->confluent);
 	c->started = true;
+	c->connected = false;
 	c->state = CONSOLE_OPEN;
 	c->pause = PAUSE_MIN;
 	loop_timer_at(c->timer, USEC_NEVER);
 	console_set_interrupted(c, false);
+}
+
+/* After a load, the manager's confluent lacks the method until the console's round (bridge/pace.h), and advises the user to
+ * set it. While the console is connected, the same words are the node's own output. */
+static bool console_is_wrong_advice(const struct console *c, const struct frame *frame)
+{
+	const char *node = message_text(c->request, "node");
+
+	return !c->connected && node &&
+	       memmem(frame->body, frame->len, MIRROR_NO_METHOD, strlen(MIRROR_NO_METHOD)) &&
+	       c->has_method(node, c->arg);
+}
+
+static void console_pass_output(struct console *c, const struct frame *frame)
+{
+	CLEANUP(json_freep) json *message = parse_control(frame);
+	const char *state = message_text(message, "connectstate");
+
+	if (state)
+		c->connected = text_eq(state, "connected");
+	if (!console_is_wrong_advice(c, frame))
+		pass_frame(frame, c->pipe, c->confluent);
 }
 
 static void console_on_output(struct buf *received, void *arg)
@@ -175,7 +202,7 @@ static void console_on_output(struct buf *received, void *arg)
 
 	while ((rc = frame_get(received, FRAME_BODY_MAX, &frame, NULL)) > 0) {
 		if (c->state == CONSOLE_OPEN)
-			pass_frame(&frame, c->pipe, c->confluent);
+			console_pass_output(c, &frame);
 		else
 			console_check_start(c, &frame);
 		frame_drop(received, &frame);
@@ -291,6 +318,7 @@ struct console *console_new(
 		.port = config->port,
 		.request = json_clone(config->request),
 		.dial = -1,
+		.has_method = config->has_method,
 		.ended = config->ended,
 		.arg = config->arg,
 	};

@@ -28,7 +28,8 @@ struct console_config {
 	const char *member;  /* the node's manager */
 	const char *address; /* IPv4; confluent has connected to it and to the port */
 	int port;
-	const json *request;	  /* the object `proxyconsole` of confluent's first frame */
+	const json *request; /* the object `proxyconsole` of confluent's first frame */
+	bool (*has_method)(const char *node, void *arg); /* in the database */
 	void (*ended)(void *arg); /* called once, from the loop; must free the console */
 	void *arg;
 };

@@ -129,6 +129,13 @@ static void greeting_pass_on(struct greeting *g)
 	greeting_free(g);
 }
 
+static bool greeting_has_method(const char *node, void *arg)
+{
+	const struct greeting *g = arg;
+
+	return mirror_has_method(g->b->mirror, node);
+}
+
 static void greeting_begin_console(struct greeting *g, const json *request)
 {
 	const struct console_config config = {
@@ -137,6 +144,7 @@ static void greeting_begin_console(struct greeting *g, const json *request)
 		.address = g->address,
 		.port = g->port,
 		.request = request,
+		.has_method = greeting_has_method,
 		.ended = greeting_on_end,
 		.arg = g,
 	};

@@ -730,6 +730,14 @@ bool mirror_has_given(const struct mirror *m, const char *node, const char *attr
 	return json_get(given, attribute);
 }
 
+bool mirror_has_method(const struct mirror *m, const char *node)
+{
+	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
+	CLEANUP(json_wipep) json *wanted = entry_parse(e ? e->wanted : NULL);
+
+	return mirror_has_console(wanted);
+}
+
 bool mirror_is_placeholder(const struct mirror *m, const char *node)
 {
 	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
@@ -1278,7 +1286,7 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 	/* a follower fails every request that involves a node without a manager, such as the PDU of an own node */
 	if (borrowed || (unmanaged && loading))
 		json_set_str(view_replace(node, DB_MANAGER), "value", borrowed ? m->member : "");
-	/* No user sees the method of a load, and confluent would write a stack trace for each MIRROR_CLOSED. */
+	/* A load has the empty method, because confluent would write a stack trace for each MIRROR_CLOSED. */
 	if (mirror_has_console(node) && (!console || borrowed))
 		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
 			e->own && !loading ? MIRROR_CLOSED : "");

@@ -139,6 +139,8 @@ bool mirror_is_borrowed(const struct mirror *m, const char *node);
 bool mirror_is_requested(const struct mirror *m, const char *node);
 /* True: confluent has been given this attribute of the node. */
 bool mirror_has_given(const struct mirror *m, const char *node, const char *attribute);
+/* True: the node has a console.method in the database, whatever confluent has been given. */
+bool mirror_has_method(const struct mirror *m, const char *node);
 /* True: confluent has this node only because it is a member. */
 bool mirror_is_placeholder(const struct mirror *m, const char *node);
 

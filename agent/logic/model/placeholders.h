@@ -14,5 +14,7 @@
  * supported plugin". For an empty value it would advise them to set the attribute. */
 #define MIRROR_CLOSED                                                                              \
 	"this console is suspended, and comes back by itself (see collective status); 'suspended'"
+/* The beginning of that advice. A load gives consoles the empty value, so it also appears for nodes that have a method. */
+#define MIRROR_NO_METHOD "[The console.method attribute for this node is not configured"
 
 #endif

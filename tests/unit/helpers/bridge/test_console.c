@@ -22,6 +22,7 @@
 #define STOP	   "{\"operation\":\"stop\"}"
 #define CONNECTING "{\"connectstate\":\"connecting\"}"
 #define CONNECTED  "{\"connectstate\":\"connected\"}"
+#define ADVICE	   "\033[1;1H[The console.method attribute for this node is not configured,"
 
 struct party {
 	struct stream *stream;
@@ -33,6 +34,7 @@ static struct loop *loop;
 static struct net_listener *agent;
 static struct console *console;
 static struct party confluent, manager;
+static bool configured;
 
 static void on_readable(struct buf *received, void *arg)
 {
@@ -101,6 +103,12 @@ static void on_accept(int fd, const char *peer, void *arg UNUSED)
 	close(fd);
 }
 
+static bool has_method(const char *node, void *arg UNUSED)
+{
+	ck_assert_str_eq(node, "n2");
+	return configured;
+}
+
 static void on_ended(void *arg UNUSED)
 {
 	ck_assert_ptr_nonnull(console);
@@ -115,8 +123,11 @@ static bool has_ended(void *arg UNUSED)
 static void set_up(void)
 {
 	CLEANUP(json_freep) json *request = json_new_object();
-	struct console_config config = {
-		.member = "mgt2", .address = ADDRESS, .request = request, .ended = on_ended};
+	struct console_config config = {.member = "mgt2",
+		.address = ADDRESS,
+		.request = request,
+		.has_method = has_method,
+		.ended = on_ended};
 
 	json_set_str(request, "node", "n2");
 	json_set_number(request, "width", 80);
@@ -173,6 +184,30 @@ START_TEST(an_interruption_keeps_the_size_but_no_keys)
 }
 END_TEST
 
+START_TEST(only_the_user_of_a_node_without_a_method_is_advised_to_set_one)
+{
+	configured = _i;
+	say(&manager, ADVICE);
+	say(&manager, CONNECTED);
+	expect(&confluent, configured ? CONNECTED : ADVICE CONNECTED);
+}
+END_TEST
+
+START_TEST(the_advice_is_output_of_the_node_only_while_it_is_connected)
+{
+	configured = true;
+	say(&manager, CONNECTED);
+	say(&manager, ADVICE);
+	expect(&confluent, CONNECTED ADVICE);
+	lose_pipe();
+	expect(&manager, REQUEST);
+	say(&manager, STARTED);
+	say(&manager, ADVICE);
+	say(&manager, "login:");
+	expect(&confluent, CONNECTING CONNECTED "login:");
+}
+END_TEST
+
 START_TEST(confluent_ends_the_console)
 {
 	bool interrupted = _i & 1, orderly = _i & 2;
@@ -199,6 +234,9 @@ static Suite *suite(void)
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_loop_test(t, broken_frames_and_failed_attempts_do_not_reach_confluent, 0, 3);
 	tcase_add_test(t, an_interruption_keeps_the_size_but_no_keys);
+	tcase_add_loop_test(
+		t, only_the_user_of_a_node_without_a_method_is_advised_to_set_one, 0, 2);
+	tcase_add_test(t, the_advice_is_output_of_the_node_only_while_it_is_connected);
 	tcase_add_loop_test(t, confluent_ends_the_console, 0, 4);
 	suite_add_tcase(s, t);
 	return s;

@@ -597,6 +597,9 @@ START_TEST(without_consoles_only_own_nodes_lose_theirs)
 	ck_assert_str_eq(value("n1", "console.method"), MIRROR_CLOSED);
 	ck_assert_str_eq(value("n2", "console.method"), "ipmi");
 	ck_assert_ptr_null(value("n1", "collective.managercandidates"));
+	ck_assert(mirror_has_method(m, "n1") && mirror_has_method(m, "n2"));
+	put(MIRROR_NODES, "n2", "{" OTHER "}");
+	ck_assert(!mirror_has_method(m, "n2") && !mirror_has_method(m, "unknown"));
 }
 END_TEST
 
