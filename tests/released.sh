@@ -7,7 +7,8 @@ releases='0.1.0 31bbb0f
 0.2.0 d44c2b48
 0.3.0 dbf16303
 0.4.0 cb1c2508
-0.5.0 3eb14fee'
+0.5.0 3eb14fee
+0.6.0 6c7a66c0'
 
 fail() {
 	echo "released.sh: $*" >&2
