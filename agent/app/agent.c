@@ -910,6 +910,18 @@ static void protect_memory(void)
 	umask(077);
 }
 
+/* The unit sets the same limit. Started in another way, a process usually begins with 1,024. */
+static void allow_descriptors(void)
+{
+	const rlim_t wanted = 8192;
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0 || files.rlim_cur >= wanted)
+		return;
+	files.rlim_cur = MIN(files.rlim_max, wanted);
+	(void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
 static int agent_run_loop(struct agent *agent, struct err *err)
 {
 	int rc;
@@ -936,6 +948,7 @@ int agent_run(const struct agent_options *options)
 
 	agent.rt.config_path = named ? options->config_path : conf_default_path;
 	protect_memory();
+	allow_descriptors();
 	signals_hold();
 	if (conf_load(&agent.rt.conf, agent.rt.config_path, named, &problems) < 0) {
 		conf_problems_print(&problems, stderr);

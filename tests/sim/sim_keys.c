@@ -1,7 +1,7 @@
 /*
  * sim_keys: nodes get their API keys, and consoles are logged, while confluents, bridges and agents are slow, hang, restart or are cut off (runner.h).
  *
- * The decisions are those of the product: barrier/rounds.c, barrier/servers.c, follow/permit.c, bridge/allow.c and
+ * The decisions are those of the product: apikey/grant.c, barrier/rounds.c, barrier/servers.c, follow/permit.c, bridge/allow.c and
  * model/deployment.c. Around them are models of
  * etcd, the channel, the bridge, the guard and confluent, which advance in steps of STEP. A key is the revision at which its hash was stored.
  *
@@ -11,6 +11,10 @@
  *
  * Installers: the last two nodes are deployed again and again. Each deployment has one key. A report is answered only when it is
  * stored, never ends a later deployment, and is followed by no boot offer. Reads and reports outlast the lease by the grace.
+ *
+ * The last node asks like clortho: its request waits for the grace, while a rival asks elsewhere, and it may leave without a
+ * word. It never replaces a key that was handed out meanwhile, is not refused while it can be granted, and disarms no node
+ * that has left.
  *
  * Racks: in a fourth of the worlds nodes have two candidates, which change. In the worlds of --large one rack deploys among 100
  * members, and only the others fail. No key may be late there, or take more questions than with two members.
@@ -28,6 +32,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "apikey/grant.h"
 #include "barrier/rounds.h"
 #include "barrier/servers.h"
 #include "base/macros.h"
@@ -77,6 +82,10 @@ enum mutation {
 	MUTATION_EARLY,
 	MUTATION_FENCE,
 	MUTATION_RIVAL,
+	MUTATION_LOSER,
+	MUTATION_LEFT,
+	MUTATION_NO_WAIT,
+	MUTATION_DOUBT,
 	MUTATION_PENDING,
 	MUTATION_REPORT,
 	/* Each reason of enum permit_kill has one more, in which that kill is left out. */
@@ -105,6 +114,10 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_EARLY] = "a held report is answered when its time is up",
 	[MUTATION_FENCE] = "a held report is stored whatever has changed",
 	[MUTATION_RIVAL] = "a key is handed out although a later one has replaced it",
+	[MUTATION_LOSER] = "a waiting request overlooks that another one has stored its key",
+	[MUTATION_LEFT] = "a waiting request overlooks that its node has left",
+	[MUTATION_NO_WAIT] = "a request is refused while its member cannot write",
+	[MUTATION_DOUBT] = "a request does not recognize its own disarming",
 	[MUTATION_PENDING] = "only armed nodes give the guard its short deadline",
 	[MUTATION_REPORT] = "a confluent without a leader outlives the answer to a report",
 	[MUTATION_SPARE(PERMIT_KILL_ORPHAN)] = "a confluent without a bridge is not killed",
@@ -203,7 +216,15 @@ struct request {
 	bool report;
 };
 
+/* What a request has beside that if it waits. */
+struct waiting {
+	struct server *server; /* NULL: there is no request */
+	int64_t former;	       /* the node's key when it arrived */
+	bool confirmed, disarmed, left;
+};
+
 struct node {
+	struct waiting waiting;			   /* of key_request */
 	struct request key_request, rival, report; /* the rival asks for the same node's key */
 	int64_t key;
 	/* installers */
@@ -290,6 +311,19 @@ static int64_t etcd_write(struct world *w, struct version version)
 static bool is_candidate(const struct version *version, int member)
 {
 	return version->rack == NO_RACK || member == 0 || member == version->rack;
+}
+
+/* Ends the node's waiting request without an answer. The rollback stands for an administrator, too, if the agent has died. */
+static void waiting_end(struct world *w, struct node *node)
+{
+	struct version version = etcd_read(w, node->key_request.node);
+
+	if (node->waiting.disarmed && version.key == node->key_request.wait.revision) {
+		version.armed = true;
+		etcd_write(w, version);
+	}
+	list_del(&node->key_request.wait.link);
+	node->waiting = (struct waiting){0};
 }
 
 /* ---- confluent, the bridge and the guard ---- */
@@ -483,6 +517,8 @@ static void agent_restart(struct world *w, struct server *s)
 	for (int i = 0; i < NODES; i++) {
 		if (w->nodes[i].key_request.storing == s)
 			w->nodes[i].key_request.storing = NULL;
+		if (w->nodes[i].waiting.server == s)
+			waiting_end(w, &w->nodes[i]);
 		if (w->nodes[i].rival.storing == s)
 			w->nodes[i].rival.storing = NULL;
 	}
@@ -807,6 +843,11 @@ static void wait_end(
 		return;
 	}
 	request = CONTAINER_OF(wait, struct request, wait);
+	if (request == &w->nodes[request->node].key_request &&
+		w->nodes[request->node].waiting.server) {
+		w->nodes[request->node].waiting.confirmed = complete;
+		return;
+	}
 	if (request->report && complete)
 		report_answer(w, &w->nodes[request->node]);
 	if (!request->report &&
@@ -938,10 +979,18 @@ static struct server *pick_server(struct world *w)
 	return &w->servers[prng_below(&w->prng, w->large ? 2 : (uint64_t)w->n)];
 }
 
-/* An installer waits a second. The first node stands for a write of confluent, which waits as long as it takes. */
+static void key_store(struct world *w, struct server *s, struct request *request)
+{
+	struct version version = etcd_read(w, request->node);
+
+	version.key = w->revision + 1;
+	request->wait = (struct rounds_wait){.revision = etcd_write(w, version)};
+	agent_talk_to_etcd(w, s);
+}
+
+/* apiclient waits a second. The first node stands for a write of confluent, which waits as long as it takes. */
 static void key_request_step(struct world *w, struct request *request, bool asks)
 {
-	struct version version;
 	struct server *s;
 
 	/* The results of transactions arrive in any order. */
@@ -963,11 +1012,90 @@ static void key_request_step(struct world *w, struct request *request, bool asks
 	request->next = w->now + (request->node == 0 && w->now < CALM ? TTL + S : S);
 	if (!asks || !agent_can_write(w, s))
 		return;
-	version = etcd_read(w, request->node);
-	version.key = w->revision + 1;
-	request->wait = (struct rounds_wait){.revision = etcd_write(w, version)};
+	key_store(w, s, request);
 	request->storing = s;
-	agent_talk_to_etcd(w, s);
+}
+
+static enum grant_step waiting_next(const struct world *w, const struct node *node)
+{
+	const struct waiting *waiting = &node->waiting;
+	const struct version version = etcd_read(w, node->key_request.node);
+	struct grant_facts facts = {
+		.current = agent_can_write(w, waiting->server),
+		.listening = !waiting->left || broken(w, MUTATION_LEFT),
+		.allowed = version.armed,
+		.hash = GRANT_HASH_RIVAL,
+		.confirmed = waiting->confirmed,
+		.disarmed = waiting->disarmed && !broken(w, MUTATION_DOUBT),
+	};
+
+	if (!facts.current && broken(w, MUTATION_NO_WAIT))
+		return GRANT_REFUSE;
+	if (version.key && version.key == node->key_request.wait.revision)
+		facts.hash = GRANT_HASH_OWN;
+	else if (version.key == waiting->former || broken(w, MUTATION_LOSER))
+		facts.hash = GRANT_HASH_FORMER;
+	return grant_next(&facts);
+}
+
+/* The outcome of the disarming shows only in a later step, so a fault can come in between. */
+static void waiting_advance(struct world *w, struct node *node)
+{
+	struct request *request = &node->key_request;
+	struct waiting *waiting = &node->waiting;
+	struct version version = etcd_read(w, request->node);
+
+	switch (waiting_next(w, node)) {
+	case GRANT_WAIT:
+		waiting->confirmed = false;
+		break;
+	case GRANT_REFUSE:
+	case GRANT_YIELD:
+		if (version.key == waiting->former || version.key == request->wait.revision)
+			w->violation = "a request without a rival is refused before its time";
+		waiting_end(w, node);
+		break;
+	case GRANT_STORE:
+		if (version.key != waiting->former)
+			w->violation = "a waiting request replaces a later key";
+		key_store(w, waiting->server, request);
+		break;
+	case GRANT_CONFIRM:
+		agent_talk_to_etcd(w, waiting->server);
+		request_begin_wait(w, waiting->server, request);
+		break;
+	case GRANT_DISARM:
+		if (waiting->left)
+			w->violation = "a node that has left is disarmed";
+		version.armed = false;
+		etcd_write(w, version);
+		waiting->disarmed = true;
+		break;
+	case GRANT_ANSWER:
+		key_hand_out(w, waiting->server, request);
+		*waiting = (struct waiting){0};
+		break;
+	}
+}
+
+static void waiting_step(struct world *w, struct node *node)
+{
+	struct request *request = &node->key_request;
+	struct waiting *waiting = &node->waiting;
+
+	if (!waiting->server && node->stage == ASKING) {
+		waiting->server = pick_server(w);
+		waiting->former = etcd_read(w, request->node).key;
+		request->wait = (struct rounds_wait){0};
+		request->next = w->now + usec_max(w->grace, 10 * S);
+	}
+	if (!waiting->server || !agent_runs(w, waiting->server))
+		return;
+	waiting->left |= prng_below(&w->prng, 10 * S / STEP) == 0;
+	if (w->now >= request->next)
+		waiting_end(w, node);
+	else if (!list_linked(&request->wait.link))
+		waiting_advance(w, node);
 }
 
 static void nodedeploy(struct world *w, int node)
@@ -1074,8 +1202,16 @@ static void report_confirm(struct world *w, struct node *node)
 
 static void installer_step(struct world *w, struct node *node)
 {
-	key_request_step(w, &node->key_request, node->stage == ASKING);
-	key_request_step(w, &node->rival, node->stage == ASKING);
+	const bool waits = node == &w->nodes[NODES - 1];
+	/* A rival that asked every second would leave no request waiting for long. */
+	const bool competes = !waits || prng_below(&w->prng, 8) == 0;
+
+	if (waits)
+		waiting_step(w, node);
+	else
+		key_request_step(w, &node->key_request, node->stage == ASKING);
+	key_request_step(
+		w, &node->rival, competes && node->stage == ASKING && !node->waiting.disarmed);
 	if (node->stage == HELD) {
 		report_hold(w, node);
 	} else if (node->stage == STORED) {

@@ -4,13 +4,17 @@
  * If the node may have a key (apikey/rules.h), a transaction stores its hash. When the confluents of its servers
  * have it (barrier/barrier.h), and the node still waits and may still have a key, a second one disarms the node, unless
  * the hash was replaced; the answer follows. So of several requests at a time, the last one that has stored its
- * hash wins. A member without quorum, or whose copy is not current, refuses.
+ * hash wins.
  *
- * The installer waits only one second for each answer, then drops the key and asks again, for ever. So if the answer does
+ * Nodes have two clients. `clortho` waits 10 s for each field, and many profiles run it only once. So a request that can't be
+ * granted now waits for hardware.grace (apikey/grant.h), and gets an empty field every 4 s.
+ *
+ * `apiclient` waits only one second for each answer, then drops the key and asks again, for ever. So if the answer does
  * not reach the node, the second transaction is rolled back. Only if the agent ends between that transaction and the
  * answer does the node have to be armed again.
  *
- * Limits: 1024 connections, 64 per address; a new one replaces the oldest that has not sent its key. 10 s until it has.
+ * Limits: 4096 connections or half of the descriptors, 64 per address; a new one replaces the oldest that has not sent an
+ * acceptable key. The node has 10 s for each of its turns.
  * Refusals are logged once a minute, and all of them at the level debug.
  */
 #ifndef APIKEY_APIKEY_H
@@ -27,8 +31,8 @@ struct apikey_config {
 	const struct runtime *rt;
 	const struct api_database *database;
 	struct barrier *barrier;
-	/* Why this member may not write now; NULL: it may. */
-	const char *(*obstacle)(void *arg);
+	/* 0: this member may write now. -EAGAIN: it may later. */
+	int (*may_write)(struct err *why, void *arg);
 	/* Called each second after attempts, with the result of delays_members() (apikey/delays.h). */
 	void (*delayed)(const char *members, void *arg);
 	void *arg;

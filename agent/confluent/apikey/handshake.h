@@ -7,6 +7,8 @@
  *     server  2: a nonce; 0                   or the sealed key, or it closes
  *     node    3: the nonce; 4: the hash of its new key; any field
  *     server  5
+ *
+ * Whenever it is its turn, the server may send empty fields of type 0 first.
  */
 #ifndef APIKEY_HANDSHAKE_H
 #define APIKEY_HANDSHAKE_H
@@ -20,6 +22,7 @@
 
 #define HANDSHAKE_GREETING	"\xc2\xd1\x2d\xa8\x80\xd8\x6a\xba"
 #define HANDSHAKE_ACCEPTED	"\x05\x00"
+#define HANDSHAKE_EMPTY		"\x00\x00"
 #define HANDSHAKE_NONCE_LEN	32
 #define HANDSHAKE_HMAC_LEN	32
 #define HANDSHAKE_CHALLENGE_LEN (HANDSHAKE_NONCE_LEN + 4)

@@ -273,15 +273,16 @@ int wing_serve_confluent(struct wing *wing, const struct service_request *r, str
 		member_name(wing->config.member));
 }
 
-static const char *wing_write_obstacle(void *arg)
+static int wing_may_write(struct err *why, void *arg)
 {
 	const struct wing *wing = arg;
 	struct coord_fence fence;
 
 	member_fence(wing->config.member, &fence);
 	if (fence.may_write)
-		return NULL;
-	return fence.why_not ? fence.why_not : "this member is not allowed to write";
+		return 0;
+	return err_set(why, member_removed(wing->config.member) ? -EKEYREVOKED : -EAGAIN, "%s",
+		fence.why_not ? fence.why_not : "this member is not allowed to write");
 }
 
 static void wing_on_delayed(const char *members, void *arg)
@@ -298,7 +299,7 @@ void wing_take_node(int fd, void *arg)
 		.rt = wing->config.rt,
 		.database = database_api(wing->config.database),
 		.barrier = wing->barrier,
-		.obstacle = wing_write_obstacle,
+		.may_write = wing_may_write,
 		.delayed = wing_on_delayed,
 		.arg = wing,
 	};
