@@ -45,6 +45,7 @@ include agent/confluent/hardware/fragment.mk
 include agent/confluent/follow/fragment.mk
 include agent/confluent/barrier/fragment.mk
 include agent/confluent/apikey/fragment.mk
+include agent/confluent/installers/fragment.mk
 include agent/confluent/consolelog/fragment.mk
 include agent/confluent/wing/fragment.mk
 include agent/monitoring/status/fragment.mk

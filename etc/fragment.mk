@@ -1,12 +1,12 @@
 # Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks.
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
 	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
-	etc/profile/zz-collective.sh etc/profile/zz-collective.csh
+	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/keepalived/keepalived.conf
 EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf etc/firewalld.xml
 CLEANFILES += $(ETC_MADE)
 
 $(ETC_MADE): %: %.in Makefile
-	$(AM_V_GEN)$(MKDIR_P) etc/profile && $(SED) \
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(SED) \
 		-e 's,@sysconfdir[@],$(sysconfdir),g' \
 		-e 's,@localstatedir[@],$(localstatedir),g' \
 		-e 's,@pkgdatadir[@],$(pkgdatadir),g' \
@@ -15,8 +15,10 @@ $(ETC_MADE): %: %.in Makefile
 # Administrators enable them with links in hooks.d.
 hooksdir = $(pkgdatadir)/hooks
 dist_hooks_SCRIPTS = etc/hooks/conserver etc/hooks/open-console etc/hooks/prometheus
+dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate etc/keepalived/serves-nodes
+pkgdata_DATA = etc/keepalived/keepalived.conf
 # They take no options.
-AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS)
+AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS) $(dist_pkgdata_SCRIPTS)
 doc_DATA = etc/collective.conf
 # `collective hardware enable` puts one of them into place.
 dist_pkgdata_DATA = etc/confluent.service.conf etc/confluent-follower.service.conf

@@ -360,8 +360,8 @@
         reasons: "{{ (turn.stdout | default('{}', true) | from_json).reasons | default([]) | map(attribute='id') | list }}"
       when: inventory_hostname not in members | selectattr('draining') | map(attribute='name')
       register: turn
-      changed_when: turn.rc == 0
-      failed_when: turn.rc != 0 and not reasons | intersect(lasting)
+      changed_when: turn.rc == 0 or 'installing' in reasons
+      failed_when: turn.rc != 0 and not reasons | intersect(lasting + ['installing'])
       until: turn is not failed
       retries: "{{ tries }}"
       delay: 5
@@ -374,6 +374,18 @@
     - name: Leave it to a later run
       ansible.builtin.meta: end_host
       when: turn is not changed
+
+    # It is the server's turn, so no further node boots from it. The agent gives a node up after an hour.
+    - name: Spare the nodes that install from the server
+      when: turn.rc != 0
+      block:
+        - name: Name them
+          ansible.builtin.debug:
+            msg: "{{ (turn.stdout | from_json).reasons[0].text }}"
+
+        - name: Wait until they have finished
+          ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --reason playbook --timeout 70m
+          changed_when: false
 
     - name: Reboot
       ansible.builtin.reboot:

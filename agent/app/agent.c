@@ -481,6 +481,7 @@ static void start_hardware(struct agent *agent, bool joined)
 	});
 	agent->parts.hardware = wing_hardware(agent->wing);
 	agent->parts.barrier = wing_barrier(agent->wing);
+	agent->parts.recorder = wing_recorder(agent->wing);
 	agent->parts.guard = wing_guard(agent->wing);
 	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
 }
@@ -504,6 +505,7 @@ static void agent_stop_member(struct agent *agent)
 	agent_stop_remote(agent);
 	agent->parts.hardware = NULL;
 	agent->parts.barrier = NULL;
+	agent->parts.recorder = NULL;
 	agent->parts.guard = NULL;
 	wing_free(TAKE(agent->wing));
 	agent->local_env.channel = NULL;

@@ -4,6 +4,7 @@
 #include "config.h"
 #include "cli/frame/commands.h"
 
+#include "base/text.h"
 #include "cli/frame/client.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/rows.h"
@@ -36,11 +37,18 @@ static json *drain_request(const struct call *call)
 	return request;
 }
 
+static bool waits_for_installers(const json *end)
+{
+	const json *reason = json_first(json_at(end, "reasons"));
+
+	return text_eq(json_text(json_get(reason, "id")), "installing");
+}
+
 int run_drain(struct call *call)
 {
 	CLEANUP(json_freep) json *end = NULL;
 	struct err err = {""};
-	bool refused, reported = false, changed = false;
+	bool refused, reported = false, named_installers = false, changed = false;
 	usec_t deadline;
 	int rc;
 
@@ -52,6 +60,11 @@ int run_drain(struct call *call)
 			progress_order_on_frame, call->out, &end, &err);
 		progress_order_end();
 		refused = rc == 0 && call_option(call, "stop") && !answer_is_set(end, "can_stop");
+		/* They come up only when it is the member's turn, which may be long after the first reasons. */
+		if (refused && !named_installers && waits_for_installers(end)) {
+			named_installers = true;
+			reported = false;
+		}
 		if (refused && !reported && client_now() < deadline)
 			can_stop_print(call->err, end, "cannot yet");
 		reported |= refused;

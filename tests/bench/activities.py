@@ -4,6 +4,7 @@ import base64
 import collections
 import contextlib
 import functools
+import itertools
 import json
 import os
 import pathlib
@@ -19,6 +20,7 @@ from comparison import GIVE_UP, Attempt
 from following import BMCS, Server, ask, power_works, run, start_bmcs
 from harness import wire
 from harness.confluent import at_debug_socket
+from harness.installer_kinds import ENTERPRISE_LINUX, IMAGE, KINDS
 from harness.serial import Serial
 from harness.wait import Timeout, wait_until
 from installing import GATEWAY, having
@@ -143,8 +145,11 @@ class Repeated(Activity):
 class Deployment(Repeated):
     ARMED = "once"
     HAS_KEY = False
+    NODE_KINDS = KINDS
 
     def set_attributes(self) -> None:
+        for node, kind in zip(self.nodes, itertools.cycle(self.NODE_KINDS)):
+            node.kind = kind
         self.profile = self.site.arm(self.nodes, self.ARMED)
 
     def begin(self, seconds: float) -> None:
@@ -192,6 +197,8 @@ class RunningInstaller(Deployment):
 
 
 class Diskless(Deployment):
+    NODE_KINDS = (IMAGE,)
+
     def work(self, node: Node) -> None:
         node.boot_diskless()
 
@@ -208,6 +215,7 @@ class DisklessContinuous(Diskless):
 
 class IdentityImage(Deployment):
     ARMED = ""
+    NODE_KINDS = (ENTERPRISE_LINUX,)
 
     def set_attributes(self) -> None:
         super().set_attributes()

@@ -1,5 +1,5 @@
 """Nodes of rack 1 on the network. Each step has the timeouts of the program that a real node uses for it, and repeats
-only what that program or its script repeats in the profiles for Enterprise Linux. A step that fails raises Failure."""
+only what that program or its script repeats (harness/installer_kinds.py). A step that fails raises Failure."""
 
 import base64
 import contextlib
@@ -19,6 +19,7 @@ import time
 import uuid
 
 from following import NETWORK, plug, run
+from harness.installer_kinds import APICLIENT, CLORTHO, CURL, ENTERPRISE_LINUX, KEY_TIMEOUTS
 from harness.node_key import Handshake, Refused
 from installing import GATEWAY, HTTP_TIMEOUT, KEY_PAUSES, KEY_TIMEOUT, make_keys, node_address
 from rack_site import CANDIDATES, CERTIFICATE, NODE_UUID, RECOVERY
@@ -31,7 +32,6 @@ PXE_TIMEOUTS = (4, 8, 16, 32)  # seconds, like all that follow
 SEARCH_TIMEOUT = 2.5  # of copernicus, for the first answer
 SEARCH_LINGER = 0.5  # for each further answer
 PROBE_TIMEOUTS = (0.1, 5)  # of apiclient, when it chooses a server
-CLORTHO_TIMEOUT = 10
 SCRIPT_PAUSE = 10  # before a script of the initramfs repeats a step
 
 
@@ -93,6 +93,8 @@ class Node:
         self.uuid = uuid.UUID(NODE_UUID.format(n1=number))
         self.mac = b"\2" + os.urandom(5)
         self.servers = list(CANDIDATES)
+        self.kind = ENTERPRISE_LINUX
+        self.answered_by = self.deploy_server = self.servers[0]
         self.key = ""
         self.key_timeouts = 0
         self.failed_requests = 0
@@ -194,10 +196,17 @@ class Node:
                 server = self.choose_server(ignored)
             status = self.send(server, path, HTTP_TIMEOUT, body)
         expect_ok(path, status)
+        self.answered_by = server
 
-    def request(self, path: str, body: str = "") -> None:
+    def run_curl(self, path: str, body: str) -> None:
+        expect_ok(path, self.send(self.deploy_server, path, self.time_left(), body))
+
+    def request(self, path: str, body: str = "", program: str = APICLIENT) -> None:
         try:
-            self.run_apiclient(path, body)
+            if program == CURL:
+                self.run_curl(path, body)
+            else:
+                self.run_apiclient(path, body)
         except Failure as failure:
             print(time.strftime("%T"), f"  a request of {self} has failed: {failure}", file=sys.stderr, flush=True)
             self.failed_requests += 1
@@ -210,18 +219,29 @@ class Node:
             self.pause(SEARCH_LINGER, "no answer to the search")
         self.servers = found
 
+    def run_clortho(self) -> None:
+        while not self.key and not self.ask_for_key(self.servers[0], KEY_TIMEOUTS[CLORTHO]):
+            if self.kind.key_pause is None:
+                raise Failure("no key at the only request")
+            self.pause(self.kind.key_pause, "no key")
+
     def begin_installation(self) -> None:
-        """Gets a key and the configuration. This is the only run of apiclient that an installer repeats."""
+        """Gets a key and the configuration. This is the only run of apiclient that any installer repeats."""
+        self.answered_by = self.deploy_server = self.servers[0]
+        if self.kind.key == CLORTHO:
+            self.run_clortho()
         while True:
             try:
-                self.request("deploycfg2")
-                return
+                self.request("deploycfg2", program=self.kind.deploycfg)
+                break
             except Failure as failure:
+                if self.kind != ENTERPRISE_LINUX:
+                    raise
                 self.pause(SCRIPT_PAUSE, str(failure))
+        self.deploy_server = self.answered_by
 
     def report(self, status: str) -> None:
-        """Has the timeout of apiclient, which is the stricter case: Enterprise Linux uses curl without one."""
-        self.request("updatestatus", f"status: {status}")
+        self.request("updatestatus", f"status: {status}", getattr(self.kind, status))
 
     def register_with_token(self, token: str) -> None:
         """An identity image names one server, and curl asks it once."""
@@ -238,8 +258,7 @@ class Node:
         self.search()
         server = self.servers[0]
         while True:
-            while not self.key and not self.ask_for_key(server, CLORTHO_TIMEOUT):
-                self.pause(SCRIPT_PAUSE, "no key")
+            self.run_clortho()
             status = self.send(server, "deploycfg2", self.time_left())
             if status != 401 or time.monotonic() > self.deadline:
                 break
@@ -276,6 +295,7 @@ class RealNode(Node):
             raise Failure(f"{path}: apiclient does not end") from error
         except subprocess.CalledProcessError as error:
             raise Failure(f"{path}: apiclient exits with {error.stderr.splitlines()[-1:]}") from error
+        self.key = (self.folder / "confluent.apikey").read_text(encoding="ascii").strip()
 
     def close(self) -> None:
         run("ip", "link", "delete", self.name)

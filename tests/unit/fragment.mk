@@ -46,6 +46,7 @@ include tests/unit/access/accounts/fragment.mk
 include tests/unit/confluent/barrier/fragment.mk
 include tests/unit/monitoring/web/fragment.mk
 include tests/unit/confluent/apikey/fragment.mk
+include tests/unit/confluent/installers/fragment.mk
 include tests/unit/confluent/follow/fragment.mk
 include tests/unit/monitoring/check/fragment.mk
 check_PROGRAMS += $(UNIT_TESTS)

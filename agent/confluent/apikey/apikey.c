@@ -35,6 +35,7 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
+#include "installers/recorder.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -619,6 +620,9 @@ static void conn_decide(struct conn *c)
 		return;
 	}
 	r.verdict = r.db ? rules_decide(&c->handshake, &facts, &r.result) : RULES_REFUSE;
+	if (r.verdict == RULES_GRANT)
+		recorder_add(c->server->config.recorder, c->handshake.name,
+			c->revision ? c->revision - 1 : db_revision(r.db));
 	if (c->handshake.state == HANDSHAKE_COMPLETE)
 		conn_decide_key(c, &r);
 	else

@@ -25,12 +25,14 @@
 struct api_database;
 struct apikey_server;
 struct barrier;
+struct recorder;
 
 /* Everything must outlive the server. */
 struct apikey_config {
 	const struct runtime *rt;
 	const struct api_database *database;
 	struct barrier *barrier;
+	struct recorder *recorder;
 	/* 0: this member may write now. -EAGAIN: it may later. */
 	int (*may_write)(struct err *why, void *arg);
 	/* Called each second after attempts, with the result of delays_members() (apikey/delays.h). */

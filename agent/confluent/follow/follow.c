@@ -17,6 +17,7 @@
 #include "bridge/bridge.h"
 #include "bridge/message.h"
 #include "conf/conf.h"
+#include "copy/replica.h"
 #include "core/roster.h"
 #include "core/sm.h"
 #include "database/database.h"
@@ -28,6 +29,7 @@
 #include "follow/permit.h"
 #include "follow/view.h"
 #include "guard/client.h"
+#include "hardware/followers.h"
 #include "hardware/program.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
@@ -39,6 +41,7 @@
 #include "member/last_known.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "noderange/noderange.h"
 #include "record/history.h"
 #include "record/orders.h"
@@ -80,6 +83,7 @@ struct follow {
 	struct program_conn *shutdown;
 	struct failsafe *failsafe;
 	struct overlap overlap;
+	struct followers followers;
 
 	struct err unlinked, trouble, warning;
 	struct report *report, *warnings;
@@ -619,19 +623,49 @@ static json *follow_list_members(const struct follow *f)
 	return names;
 }
 
+static bool follow_can_substitute(struct follow *f, const char *name)
+{
+	const struct roster_member *m = roster_find(member_roster(f->config.member), name);
+	CLEANUP(freep) char *status = xasprintf(KEY_STATUS "%s", name);
+
+	if (!m || !m->is_active || orders_stop(f->config.orders, name) ||
+		orders_outage(f->config.orders, name))
+		return false;
+	return followers_include(
+		&f->followers, replica_get(member_replica(f->config.member), status));
+}
+
+/* For view_source.substitutes. */
+static void follow_find_substitutes(struct follow *f, const json *members, struct bitset *ret)
+{
+	const json *member;
+	uint32_t position = 0;
+
+	if (!orders_stop(f->config.orders, f->supply.member))
+		return;
+	json_foreach (member, members) {
+		if (follow_can_substitute(f, json_name(member)))
+			bitset_add(ret, position);
+		position++;
+	}
+}
+
 static void follow_send_view(struct follow *f, const struct db *db, usec_t until)
 {
 	const struct api_database *database = f->supply.database;
 	CLEANUP(json_freep) json *members = follow_list_members(f);
+	CLEANUP(bitset_done) struct bitset substitutes = BITSET_INIT;
 	const struct view_source source = {
 		.db = db,
 		.supply = &f->supply,
 		.accounts = database_accounts(f->config.database),
 		.members = members,
+		.substitutes = &substitutes,
 		.alone = database->alone ? database->alone(database->arg) : NULL,
 		.dropped = f->facts.duty == PERMIT_REMOVED,
 	};
 
+	follow_find_substitutes(f, members, &substitutes);
 	view_update(f->view, &source);
 	while (!(f->sent = view_send(f->view, &source)) && loop_now(f->supply.loop) < until)
 		;
@@ -983,6 +1017,7 @@ static void follow_free(void *self)
 	program_conn_free(f->shutdown);
 	failsafe_free(f->failsafe);
 	overlap_done(&f->overlap);
+	followers_done(&f->followers);
 	loop_defer_free(f->work);
 	loop_timer_free(f->timer);
 	report_free(f->report);

@@ -13,6 +13,7 @@
 #include "bridge/mirror.h"
 #include "hardware/supply.h"
 #include "io/clock.h"
+#include "model/candidates.h"
 #include "model/db.h"
 #include "trust/hashed.h"
 
@@ -37,8 +38,10 @@ struct view {
 	struct bitset pending;	    /* nodes that are not sent */
 	struct bitset urgent, pass; /* parts of them */
 	struct bitset failed;
-	uint32_t next_urgent; /* where the search in `urgent` goes on */
-	json *needs;	      /* of the next ticket; NULL: none is due */
+	struct bitset substitutes;     /* see struct view_source */
+	struct candidates *candidates; /* during view_send(), if there are substitutes */
+	uint32_t next_urgent;	       /* where the search in `urgent` goes on */
+	json *needs;		       /* of the next ticket; NULL: none is due */
 	int64_t ticket;
 	struct err trouble;
 	uint64_t sums[MIRROR_AREAS]; /* of the areas that are sent whole */
@@ -162,6 +165,13 @@ static int view_print_node(
 	db_node_each(source->db, node, reading_on_value, &r);
 	if (source->alone)
 		json_set_str(reading_add(&r, DB_MANAGER), "value", source->alone);
+	if (v->candidates &&
+		deployment_is_offered(source->db, node, v->candidates, &v->substitutes)) {
+		json_remove(r.entry, DB_CANDIDATES);
+		json_set_str(reading_add(&r, DB_CANDIDATES), "value",
+			mirror_foreign_candidates(
+				db_node_name(source->db, node), source->supply->member));
+	}
 	rc = json_print(r.entry, b);
 	json_wipe(r.entry);
 	buf_done(&r.text);
@@ -318,6 +328,21 @@ static void view_forget_nodes(struct view *v)
 	bitset_done(&v->failed);
 }
 
+/* Adds the nodes to `touched` whose boots this member may have to give up or take back. */
+static void view_update_substitutes(
+	struct view *v, const struct view_source *source, struct bitset *touched)
+{
+	uint32_t node;
+
+	if (!source->substitutes || bitset_equal(&v->substitutes, source->substitutes))
+		return;
+	bitset_copy(&v->substitutes, source->substitutes);
+	bitset_foreach (node, db_nodes(source->db)) {
+		if (deployment_is_open(source->db, node))
+			bitset_add(touched, node);
+	}
+}
+
 void view_update(struct view *v, const struct view_source *source)
 {
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
@@ -327,6 +352,7 @@ void view_update(struct view *v, const struct view_source *source)
 	uint64_t groups = v->sums[MIRROR_GROUPS];
 
 	v->updated = db_revision(source->db);
+	view_update_substitutes(v, source, &touched);
 	db_touched_urgently(source->db, &v->urgent);
 	if (anew) {
 		view_forget_nodes(v);
@@ -381,7 +407,7 @@ static void view_end_pass(struct view *v, const struct view_source *source)
 	v->send(complete, v->arg);
 }
 
-bool view_send(struct view *v, const struct view_source *source)
+static bool view_send_some(struct view *v, const struct view_source *source)
 {
 	uint32_t number = 0, own;
 
@@ -407,6 +433,25 @@ bool view_send(struct view *v, const struct view_source *source)
 	if (bitset_empty(&v->pass))
 		view_end_pass(v, source);
 	return !v->passing && v->complete == v->updated && bitset_empty(&v->pending) && !v->needs;
+}
+
+bool view_send(struct view *v, const struct view_source *source)
+{
+	CLEANUP(freep) const char **names = NULL;
+	bool complete;
+
+	if (!bitset_empty(&v->substitutes)) {
+		const json *member;
+		size_t n = 0;
+
+		names = xcalloc(json_count(source->members), sizeof(*names));
+		json_foreach (member, source->members)
+			names[n++] = json_name(member);
+		v->candidates = candidates_new(source->db, names, n);
+	}
+	complete = view_send_some(v, source);
+	candidates_free(TAKE(v->candidates));
+	return complete;
 }
 
 int64_t view_await(struct view *v, const json *needs)
@@ -477,6 +522,7 @@ void view_free(struct view *v)
 	if (!v)
 		return;
 	view_forget_nodes(v);
+	bitset_done(&v->substitutes);
 	json_free(v->needs);
 	free(v);
 }

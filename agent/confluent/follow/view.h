@@ -16,6 +16,7 @@
 #include "wire/json.h"
 
 struct accounts;
+struct bitset;
 struct bridge_status;
 struct db;
 struct supply_config;
@@ -26,7 +27,9 @@ struct view_source {
 	const struct supply_config *supply; /* opens secrets */
 	struct accounts *accounts;
 	const json *members; /* an empty object for each name */
-	const char *alone;   /* the manager of all nodes; NULL: their attribute counts */
+	/* While this member holds a stop, the others that can take its boots, by their positions in `members`. May be NULL. */
+	const struct bitset *substitutes;
+	const char *alone; /* the manager of all nodes; NULL: their attribute counts */
 	bool dropped; /* this server is no member any more: the view has no nodes and no users */
 };
 

@@ -21,6 +21,7 @@
 #include "follow/pipes.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
+#include "installers/recorder.h"
 #include "member/member.h"
 
 /* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
@@ -41,6 +42,7 @@ struct wing {
 	struct follow *follow; /* belongs to `hardware`; NULL, like the next: the program is fed */
 	struct pipes *pipes;
 	struct apikey_server *apikey;
+	struct recorder *recorder;
 	struct list console_logs; /* that other members are reading */
 };
 
@@ -299,6 +301,7 @@ void wing_take_node(int fd, void *arg)
 		.rt = wing->config.rt,
 		.database = database_api(wing->config.database),
 		.barrier = wing->barrier,
+		.recorder = wing->recorder,
 		.may_write = wing_may_write,
 		.delayed = wing_on_delayed,
 		.arg = wing,
@@ -387,6 +390,7 @@ struct wing *wing_new(const struct wing_config *config)
 		.changed = config->guard_changed,
 		.arg = config->arg,
 	});
+	wing->recorder = recorder_new(rt->loop, config->member, config->history);
 	wing_start_barriers(wing);
 	if (bridge_enabled(rt->conf))
 		wing_watch_servers(wing);
@@ -403,6 +407,7 @@ void wing_free(struct wing *wing)
 	log_feed_end_all(&wing->console_logs);
 	incidents_done(&wing->incidents);
 	apikey_server_free(wing->apikey);
+	recorder_free(wing->recorder);
 	pipes_free(wing->pipes);
 	barrier_free(wing->barrier);
 	barrier_free(wing->pace);
@@ -421,6 +426,11 @@ struct hardware *wing_hardware(const struct wing *wing)
 struct barrier *wing_barrier(const struct wing *wing)
 {
 	return wing->barrier;
+}
+
+struct recorder *wing_recorder(const struct wing *wing)
+{
+	return wing->recorder;
 }
 
 struct guard_client *wing_guard(const struct wing *wing)

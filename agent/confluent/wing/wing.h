@@ -1,6 +1,6 @@
 /*
  * struct wing: creates and connects all that a member runs for its confluent: the client of the guard, the barriers, the relay with
- * the supply of nodes, the pipes of the bridge, and the server for the keys of nodes.
+ * the supply of nodes, the pipes of the bridge, the server for the keys of nodes, and the record of installers.
  */
 #ifndef WING_WING_H
 #define WING_WING_H
@@ -22,6 +22,7 @@ struct history;
 struct keyring;
 struct member;
 struct orders;
+struct recorder;
 struct service_request;
 struct wing;
 
@@ -50,6 +51,7 @@ struct wing *wing_new(const struct wing_config *config);
 void wing_free(struct wing *wing);
 struct hardware *wing_hardware(const struct wing *wing);
 struct barrier *wing_barrier(const struct wing *wing);
+struct recorder *wing_recorder(const struct wing *wing);
 struct guard_client *wing_guard(const struct wing *wing);
 
 /* Call it after each change of the member, its orders or the guard. */

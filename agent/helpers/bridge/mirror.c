@@ -1247,14 +1247,18 @@ static bool node_keeps_its_key(const json *node)
 	       text_eq(message_text(node, APIKEY_ARMED "/value"), "continuous");
 }
 
+const char *mirror_foreign_candidates(const char *node, const char *member)
+{
+	return text_eq(node, member) ? MIRROR_LEADER : node;
+}
+
 static void view_limit_service(
 	const struct mirror *m, const struct entry *e, json *node, enum mirror_service service)
 {
 	if (service == MIRROR_SERVES)
 		return;
-	/* a noderange that is valid in every version, and does not have this member */
 	json_set_str(view_replace(node, DB_CANDIDATES), "value",
-		text_eq(e->name, m->member) ? MIRROR_LEADER : e->name);
+		mirror_foreign_candidates(e->name, m->member));
 	/* the check of a key fails with an exception if the hash is no text */
 	if (service == MIRROR_MUTE || !node_keeps_its_key(node))
 		json_set_bool(view_replace(node, APIKEY_HASH), "hashvalue", true);

@@ -144,4 +144,8 @@ bool mirror_has_method(const struct mirror *m, const char *node);
 /* True: confluent has this node only because it is a member. */
 bool mirror_is_placeholder(const struct mirror *m, const char *node);
 
+/* Returns candidates for the node that are valid in every version of confluent, and lack this member. Its confluent then
+ * offers the node no boot, and answers no search. */
+const char *mirror_foreign_candidates(const char *node, const char *member);
+
 #endif

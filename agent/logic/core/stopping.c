@@ -375,6 +375,8 @@ static void check_servers(struct decision *d)
 {
 	if (d->s->busy)
 		say(d, "busy", "%s (wait, or use --force)", d->s->busy);
+	if (d->s->installing)
+		say(d, "installing", "%s", d->s->installing);
 	for (size_t i = 0; i < d->s->n_members; i++) {
 		const struct stopping_member *m = &d->s->members[i];
 

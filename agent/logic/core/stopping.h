@@ -1,6 +1,6 @@
 /*
  * Decides whether some members may be stopped together: quorum has to hold, and every node that has a manager has to have
- * one afterwards. They must have no running jobs, and be able to start again. What is not known counts as no.
+ * one afterwards. They must have no running jobs or installers, and be able to start again. What is not known counts as no.
  *
  * A voter counts only if its etcd is in sync and the agent on its server is ready: a server that is shutting down stops the
  * agent first. Learners do not count. A drained member may take nodes, as it does in a failover.
@@ -78,6 +78,7 @@ struct stopping {
 	const char *unknown;	/* why the following facts can't be relied on; NULL: they can */
 	const char *unwritable; /* why etcd takes no changes; NULL: it does */
 	const char *busy;	/* a sentence on the jobs that the stop would break; NULL: none */
+	const char *installing; /* the same for installations */
 	bool paused;
 	bool leaderless; /* nobody leads now */
 	bool drains;	 /* the nodes are to be moved by a drain, before the stop */

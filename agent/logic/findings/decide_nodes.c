@@ -116,6 +116,18 @@ void decide_kept(const struct facts *f, enum finding_id id, struct findings *lis
 	nodes_add(list, id, f->nodes.kept, "", &f->nodes.example.kept);
 }
 
+/* These findings name no member, so that they are neither merged nor left out as a consequence of its loss. */
+void decide_casualties(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_casualties; i++) {
+		const struct casualty_facts *c = &f->casualties[i];
+		CLEANUP(freep) char *detail = xasprintf("%s was lost: %s", c->server, c->noderange);
+
+		if (c->moved == (id == FINDING_INSTALL_MOVED))
+			findings_add_named(list, id, NULL, c->n, detail, c->noderange);
+	}
+}
+
 /* ---- nodes that would not fail over ---- */
 
 /* On a single server none would. */

@@ -71,6 +71,13 @@ struct node_facts {
 	} example;
 };
 
+/* Nodes that have not finished their installation since its server was lost. */
+struct casualty_facts {
+	const char *server, *noderange;
+	size_t n;
+	bool moved; /* the server's address has, so they may yet */
+};
+
 /* A server of an external etcd, in the words of the operation `status`. */
 struct etcd_server_facts {
 	const char *name, *url, *role, *state;
@@ -125,6 +132,8 @@ struct facts {
 	struct member_facts *members; /* in natural order */
 	size_t n_members;
 	struct node_facts nodes;
+	struct casualty_facts *casualties;
+	size_t n_casualties;
 	struct etcd_facts etcd;
 	struct stopping_tolerance tolerance;
 };

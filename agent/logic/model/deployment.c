@@ -1,8 +1,12 @@
 #include "config.h"
 #include "model/deployment.h"
 
+#include <string.h>
+
 #include "base/hash.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "model/candidates.h"
 #include "model/db.h"
 
 /* In the order in which a profile passes through them. */
@@ -28,9 +32,18 @@ static const char *evaluated(
 	return buf_cstr(b);
 }
 
-struct deployment deployment_of(const struct db *db, uint32_t node)
+char *deployment_profile(const struct db *db, uint32_t node)
 {
 	CLEANUP(buf_done) struct buf profile = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+
+	for (size_t i = 0; i < ARRAY_SIZE(steps) && !profile.len; i++)
+		evaluated(db, node, steps[i], &profile);
+	return xstrdup(buf_cstr(&profile));
+}
+
+struct deployment deployment_of(const struct db *db, uint32_t node)
+{
+	CLEANUP(freep) char *profile = NULL;
 	/* The checksum has to outlast a restart of the agent, so the seed is fixed. */
 	struct hash_key seed = {0};
 	struct db_value key;
@@ -39,13 +52,12 @@ struct deployment deployment_of(const struct db *db, uint32_t node)
 	db_node_value(db, node, APIKEY_HASH, &key);
 	if (!key.len && !ordered)
 		return (struct deployment){0};
-	for (size_t i = 0; i < ARRAY_SIZE(steps) && !profile.len; i++)
-		evaluated(db, node, steps[i], &profile);
+	profile = deployment_profile(db, node);
 	seed = (struct hash_key){hash_bytes(&seed, key.text, key.len)};
 	ordered = MAX(ordered, set_at(db, node, APIKEY_ARMED));
 	ordered = MAX(ordered, set_at(db, node, DEPLOYMENT_PENDING));
 	return (struct deployment){
-		.identity = (int64_t)(hash_bytes(&seed, buf_cstr(&profile), profile.len) >> 1) | 1,
+		.identity = (int64_t)(hash_bytes(&seed, profile, strlen(profile)) >> 1) | 1,
 		.ordered = ordered > key.mod_revision ? ordered : 0,
 	};
 }
@@ -58,6 +70,36 @@ bool deployment_continues(struct deployment present, struct deployment former)
 bool deployment_is_open(const struct db *db, uint32_t node)
 {
 	return set_at(db, node, DEPLOYMENT_PENDING) || set_at(db, node, APIKEY_ARMED);
+}
+
+bool deployment_is_unfinished(const struct db *db, uint32_t node)
+{
+	return set_at(db, node, DEPLOYMENT_PENDING) || set_at(db, node, DEPLOYMENT_STAGED);
+}
+
+bool deployment_awaits_key(const struct db *db, uint32_t node)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	const char *armed = evaluated(db, node, APIKEY_ARMED, &b);
+
+	return *armed && !text_eq(armed, "continuous");
+}
+
+bool deployment_is_offered(const struct db *db, uint32_t node, struct candidates *candidates,
+	const struct bitset *members)
+{
+	const struct bitset *named;
+	const char *text;
+	uint32_t member;
+
+	if (!set_at(db, node, DEPLOYMENT_PENDING))
+		return false;
+	named = candidates_of(candidates, node, &text, NULL);
+	bitset_foreach (member, members) {
+		if (named ? bitset_has(named, member) : !*text)
+			return true;
+	}
+	return false;
 }
 
 bool deployment_accepts(

@@ -35,6 +35,8 @@
 /* Why a report is dropped. */
 #define DEPLOYMENT_SUPERSEDED "the node's deployment or key has changed since the report"
 
+struct bitset;
+struct candidates;
 struct db;
 
 struct deployment {
@@ -46,6 +48,15 @@ struct deployment deployment_of(const struct db *db, uint32_t node);
 bool deployment_continues(struct deployment present, struct deployment former);
 /* True: the node is pending or armed, so a confluent with old data could reinstall it or refuse its next key. */
 bool deployment_is_open(const struct db *db, uint32_t node);
+/* Returns the profile that is pending, or else staged, or else installed; "": none. The caller frees it. */
+char *deployment_profile(const struct db *db, uint32_t node);
+/* True: the node is pending or staged. A diskless one always is. */
+bool deployment_is_unfinished(const struct db *db, uint32_t node);
+/* True: the node is armed, and a key will disarm it. */
+bool deployment_awaits_key(const struct db *db, uint32_t node);
+/* True: the confluent of one of these members would offer the node a boot. They have the indexes of `candidates`. */
+bool deployment_is_offered(const struct db *db, uint32_t node, struct candidates *candidates,
+	const struct bitset *members);
 /* False: a report must not set this attribute, because the node is not at the step before. */
 bool deployment_accepts(
 	const struct db *db, uint32_t node, const char *attribute, const char *value);

@@ -17,10 +17,11 @@
 #define KEY_BARRIER    "barrier/"
 #define KEY_PULSE      "pulse"
 
-#define KEY_NODES     "nodes/"
-#define KEY_GROUPS    "groups/"
-#define KEY_NODEINDEX "nodeindex"
-#define KEY_WRITES    "writes/"
+#define KEY_NODES      "nodes/"
+#define KEY_GROUPS     "groups/"
+#define KEY_NODEINDEX  "nodeindex"
+#define KEY_INSTALLERS "installers/"
+#define KEY_WRITES     "writes/"
 
 #define KEY_USERS      "users/"
 #define KEY_USERGROUPS "usergroups/"

@@ -18,6 +18,7 @@
 #include "findings/findings.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
+#include "installers/recorder.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "status/parts.h"
@@ -57,6 +58,8 @@ static const struct {
 	{"problems/images", FINDING_BOOT_IMAGE},
 	{"problems/web", FINDING_WEB_SERVER},
 	{"problems/certificate", FINDING_WEB_CERTIFICATE},
+	{"problems/floating", FINDING_FLOATING_CERTIFICATE},
+	{"problems/address", FINDING_FLOATING_MEMBER},
 	{"problems/tftp", FINDING_TFTP},
 	{"problems/ports", FINDING_BOOT_PORTS},
 };
@@ -107,6 +110,7 @@ static json *check_order(const struct check *check)
 	json *order = json_new_object();
 
 	json_set_str(order, "name", check->env.rt->identity->name);
+	json_set_str(order, "address", check->env.rt->address);
 	json_set_str(order, "files", conf->hardware.files);
 	json_set_str(order, "etc", conf->hardware.folder);
 	json_set_str(order, "keys", conf->paths.config_dir);
@@ -152,6 +156,8 @@ static void check_on_report(const json *report, void *arg)
 		json_free(check->opened);
 		check->opened = json_clone(json_at(report, "opened"));
 	}
+	if (json_at(report, "diskless") && check->env.parts->recorder)
+		recorder_set_diskless(check->env.parts->recorder, json_at(report, "diskless"));
 	check_publish(check, report);
 }
 

@@ -25,12 +25,14 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "base/textfile.h"
 #include "base/usec.h"
 #include "bridge/enabled.h"
 #include "check/boot_image.h"
 #include "conf/conf.h"
 #include "follow/ssh_key.h"
 #include "identity/address.h"
+#include "identity/floating.h"
 #include "io/clock.h"
 #include "io/http.h"
 #include "io/loop.h"
@@ -313,7 +315,9 @@ struct web {
 	struct http_tls tls;
 	unsigned open;
 	bool reached;
-	struct err unreached; /* the error at the first address */
+	struct floating floating;
+	struct cert *certificate; /* the first one that nodes would accept */
+	struct err unreached;	  /* the error at the first address */
 };
 
 struct web_request {
@@ -341,10 +345,14 @@ static void web_on_done(const struct http_response *response, void *arg)
 	CLEANUP(freep) struct web_request *r = arg;
 	struct web *w = r->web;
 
+	if (response->status && response->n_certificates && !w->certificate)
+		(void)!cert_parse(&w->certificate, response->certificates[0], NULL);
 	if (response->status)
 		web_judge(r, response);
 	else if (response->rc == -EPROTO && text_eq(r->path, WEB_UUID))
-		inspect_problem(w->in, "certificate", "%s", r->address);
+		inspect_problem(w->in,
+			floating_has(&w->floating, r->address) ? "floating" : "certificate", "%s",
+			r->address);
 	else if (response->rc != -EPROTO && response->sent)
 		inspect_problem(w->in, "web", "%s: %s", r->path, response->why);
 	else if (!*w->unreached.text)
@@ -364,6 +372,7 @@ static void web_ask(struct web *w, const char *address, const char *path)
 		.timeout = WEB_TIMEOUT,
 		.connect_timeout = WEB_TIMEOUT,
 		.max_body = SITE_FILE_MAX,
+		.certificates = true,
 		.tls = &w->tls,
 		.on_done = web_on_done,
 		.arg = r};
@@ -392,12 +401,30 @@ static bool web_write_authorities(const struct inspection *in, int fd)
 	return any;
 }
 
+/* Those that this server holds have been tried. */
+static void web_check_floating(const struct web *w)
+{
+	for (size_t i = 0; w->certificate && i < w->floating.n; i++) {
+		const char *address = w->floating.at[i];
+		bool covered = address_is_here(address);
+
+		for (size_t k = 0; k < w->certificate->name_count; k++)
+			covered |= text_eq(w->certificate->names[k], address);
+		if (!covered)
+			inspect_problem(w->in, "floating", "%s", address);
+	}
+}
+
 static void ports_try_web(struct inspection *in, const struct address_list *addresses)
 {
 	CLEANUP(closep) int fd = memfd_create("authorities", MFD_CLOEXEC);
 	CLEANUP(freep) char *authorities = xasprintf("/proc/self/fd/%d", fd);
 	struct web w = {.in = in, .tls.ca = authorities};
+	const char *own = json_text(json_get(in->order, "address"));
 
+	floating_read_active(&w.floating);
+	if (floating_has(&w.floating, own))
+		inspect_problem(in, "address", "%s", own);
 	if (fd < 0)
 		err_errno(&w.unreached, -errno, "cannot run the test");
 	else if (!web_write_authorities(in, fd))
@@ -414,6 +441,8 @@ static void ports_try_web(struct inspection *in, const struct address_list *addr
 	}
 	if ((w.open && loop_run(w.loop, &w.unreached) < 0) || (!w.reached && *w.unreached.text))
 		inspect_problem(in, "web", "%s", w.unreached.text);
+	web_check_floating(&w);
+	cert_free(w.certificate);
 	http_free(w.http);
 	loop_free(w.loop);
 }
@@ -628,6 +657,39 @@ static bool profile_has_current_keys(const char *profiles, const char *profile)
 	return rc == 0 && cpio_includes(&copy, &current) && cpio_includes(&current, &copy);
 }
 
+/* True: the kernel's arguments make an image copy itself to the disk. imgutil also mentions the word in a comment. */
+static bool profile_clones(const char *profiles, const char *profile)
+{
+	CLEANUP(buf_done) struct buf yaml = BUF_INIT(SITE_FILE_MAX);
+
+	if (inspect_read(&yaml, "%s/%s/profile.yaml", profiles, profile) < 0 ||
+		textfile_decode(&yaml, "profile.yaml", NULL) < 0)
+		return false;
+	for (char *rest = yaml.data; rest;) {
+		const char *line = strsep(&rest, "\n");
+		const char *word = strstr(line, "installtodisk");
+
+		if (word && word < strchrnul(line, '#'))
+			return true;
+	}
+	return false;
+}
+
+/* True: its nodes stay pending, and never report an installation. imgutil and CoreOS have a root image;
+ * Genesis has only its script. */
+static bool profile_is_diskless(DIR *dir, const char *profiles, const char *profile)
+{
+	static const char *const marks[] = {"rootimg.sfs", "rootfs.img"};
+	struct stat st;
+
+	for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
+		if (profile_has(dir, profile, marks[i], &st))
+			return !profile_clones(profiles, profile);
+	}
+	return profile_has(dir, profile, "scripts/onboot.sh", &st) &&
+	       !profile_has(dir, profile, "scripts/post.sh", &st);
+}
+
 /* Returns the number of profiles. */
 static unsigned site_add_profiles(struct inspection *in)
 {
@@ -635,6 +697,7 @@ static unsigned site_add_profiles(struct inspection *in)
 	CLEANUP(closedirp) DIR *dir = opendir(path);
 	json *ipxe = json_set(in->report, "ipxe", json_new_array());
 	json *images = json_set(in->report, "image", json_new_array());
+	json *diskless = json_set(in->report, "diskless", json_new_object());
 	char shown[TEXT_PRINTABLE_MAX];
 	struct stat image, archive;
 	const char *name;
@@ -642,6 +705,8 @@ static unsigned site_add_profiles(struct inspection *in)
 
 	for (; n < PROFILES_MAX && (name = inspect_next(dir)); n++) {
 		text_printable(name, strlen(name), shown);
+		if (profile_is_diskless(dir, path, name))
+			json_set_bool(diskless, shown, true);
 		if (profile_has(dir, name, "boot.ipxe", &image))
 			json_add_str(ipxe, shown);
 		if (!profile_has(dir, name, "boot.img", &image))

@@ -5,6 +5,7 @@
  * It reads an order from standard input, and prints a report. Both are JSON.
  *
  *     name, files, etc, keys   this member; hardware.files; hardware.folder; the folder with confluent's master key
+ *     address                  the one at which the other members reach this one
  *     seconds                  the time after which the process is ended
  *     serves                   a confluent is set up here
  *     full                     also try the ports, and test the units
@@ -19,6 +20,7 @@
  *     uuid, site               that UUID; a checksum of the files that nodes trust
  *     pyghmi                   its version
  *     ipxe, image              the profiles that have a boot.ipxe, and those that have a boot.img
+ *     diskless                 {PROFILE:true,…} for those that install nothing
  *     problems                 {"ssh_key":"/etc/confluent/ssh/ca does not open …",…}
  *     listings                 {"public/os":{"alma9":"d51c0…",…},…}, without folders that have too many entries
  *

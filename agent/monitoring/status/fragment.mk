@@ -3,7 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/dependency_watch.c %D%/dependency_watch.h \
 	%D%/first_access.c %D%/first_access.h \
 	%D%/gather.c %D%/gather.h \
-	%D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c %D%/gather_standalone.c \
+	%D%/gather_casualties.c %D%/gather_etcd.c %D%/gather_members.c %D%/gather_nodes.c %D%/gather_standalone.c \
 	%D%/local_files.c %D%/local_files.h \
 	%D%/neighbours.c %D%/neighbours.h \
 	%D%/next_access.c %D%/next_access.h \

@@ -35,4 +35,5 @@ void gather_done(struct gather *g)
 	free(g->kept);
 	findings_done(&g->findings);
 	free(g->facts.members);
+	free(g->facts.casualties);
 }

@@ -44,6 +44,7 @@ const char *gather_own_address(struct gather *g);
 /* For an answer. */
 void gather_members(struct gather *g);
 void gather_nodes(struct gather *g);
+void gather_casualties(struct gather *g);
 void gather_etcd(struct gather *g);
 /* After those, and after share_read(). */
 void gather_tolerance(struct gather *g);

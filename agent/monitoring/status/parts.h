@@ -16,6 +16,7 @@ struct member_parts {
 	struct health *health;
 	struct channel *channel;
 	struct barrier *barrier;
+	struct recorder *recorder;
 	struct hardware *hardware;
 	struct guard_client *guard;
 	struct join_listener *join_listener;

@@ -114,6 +114,7 @@ void status_decide(struct status *s, struct gather *g)
 	if (g->member) {
 		gather_members(g);
 		gather_nodes(g);
+		gather_casualties(g);
 		gather_etcd(g);
 		share_read(g);
 		gather_tolerance(g);

@@ -3,6 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/command.h \
 	%D%/commands.c %D%/commands.h \
 	%D%/env.h \
+	%D%/installing.c %D%/installing.h \
 	%D%/jobs.c %D%/jobs.h \
 	%D%/order_change.c %D%/order_change.h \
 	%D%/roll_call.c %D%/roll_call.h \

@@ -18,6 +18,7 @@
 #include "command/env.h"
 #include "command/row_stream.h"
 #include "identity/runtime.h"
+#include "installers/recorder.h"
 #include "io/loop.h"
 #include "model/db.h"
 #include "plan/plan.h"
@@ -97,6 +98,7 @@ static void apikey_on_written(struct command *cmd, int rc, const char *why, stru
 	} else {
 		plan_outcome(plan, &outcome);
 		key->revision = outcome.revision;
+		recorder_add(cmd->env->parts->recorder, key->node, key->revision - 1);
 		apikey_wait(cmd);
 	}
 }

@@ -15,6 +15,9 @@
  * because an older agent would ignore a further field, and drain the member without asking. Moves take time, in which another
  * server may fail, so the decision is made once more after them.
  *
+ * The order also ends the member's boot offers. So nodes that install from it (command/installing.h) do not prevent the order,
+ * but the answer is no until they have finished.
+ *
  * A member can have both a stop and a plain drain. undrain then ends the stop; with "stop" it never ends anything else.
  *
  * Failures: if a node has no other candidate, or confluent has running jobs (command/jobs.h), the order is refused, unless it is
@@ -33,6 +36,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "command/await.h"
+#include "command/installing.h"
 #include "command/jobs.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
@@ -41,20 +45,25 @@
 #include "core/roster.h"
 #include "etcd/sync.h"
 #include "failover/node_scan.h"
+#include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
 #include "model/db.h"
 #include "model/keys.h"
 #include "record/orders.h"
 
+#define CANCELLED "the drain was cancelled (collective undrain)"
 /* After this time without a move, a scan checks whether the remaining nodes can be moved at all. */
 #define STILL (1 * USEC_PER_SEC)
+/* A node that has taken one of the last boot offers gets this time to load its boot files and to ask for its key. */
+#define BOOT_TIME (20 * USEC_PER_SEC)
 
 struct drain {
 	struct command *cmd;
 	struct node_scan *scan;
 	struct jobs *jobs;
 	struct await await;
+	struct loop_timer *boots;
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
 	json *granted; /* the answer to a stop, while it is decided once more */
@@ -71,6 +80,7 @@ static void drain_done(void *work)
 
 	node_scan_free(d->scan);
 	jobs_free(d->jobs);
+	loop_timer_free(d->boots);
 	await_done(&d->await);
 	free(d->reason);
 	free(d->before);
@@ -97,14 +107,14 @@ static void drain_refuse_stop(struct command *cmd, json *answer)
 }
 
 /* A no after the order was written. Unlike an error, it lets the client ask again. */
-static void drain_revoke_yes(struct drain *d, const char *text)
+static void drain_revoke_yes(struct drain *d, const char *id, const char *text)
 {
 	json *answer = json_new_object(), *reason = json_new_object();
 
 	json_add_str(json_set(answer, "members", json_new_array()), d->cmd->name);
 	json_set_bool(answer, "can_stop", false);
 	json_set_bool(answer, "changed", !d->before);
-	json_set_str(reason, "id", "unfinished");
+	json_set_str(reason, "id", id);
 	json_set_str(reason, "text", text);
 	json_add(json_set(answer, "reasons", json_new_array()), reason);
 	drain_refuse_stop(d->cmd, answer);
@@ -120,7 +130,7 @@ static void drain_stop_waiting(struct drain *d, const char *why)
 			 "undrain %s ends it)",
 		why, d->cmd->name, (long long)left, left == 1 ? " is" : "s are", d->cmd->name);
 	if (d->stop)
-		drain_revoke_yes(d, text);
+		drain_revoke_yes(d, "unfinished", text);
 	else
 		command_fail(d->cmd, text);
 }
@@ -137,6 +147,50 @@ static void drain_warn_of_quorum(const struct drain *d, json *end)
 	json_add_str(json_set(end, "warnings", json_new_array()), err.text);
 }
 
+/* True: the command has ended with a no. */
+static bool drain_refuse_for_installers(struct drain *d)
+{
+	const char *member = d->cmd->name;
+	CLEANUP(freep) char *text = d->force ? NULL : installing_describe(d->cmd, &member, 1);
+
+	if (text)
+		drain_revoke_yes(d, "installing", text);
+	return text != NULL;
+}
+
+static usec_t drain_boot_time_left(const struct drain *d)
+{
+	const struct order *stop = orders_stop(d->cmd->env->parts->orders, d->cmd->name);
+
+	if (d->force || !d->wait || !stop || !installing_may_begin(d->cmd, d->cmd->name))
+		return 0;
+	return usec_max(0, usec_min(stop->at + BOOT_TIME - clock_wall(), BOOT_TIME));
+}
+
+static void drain_decide_again(void *arg)
+{
+	struct drain *d = arg;
+
+	command_decide_stop(d->cmd, d->force, drain_on_decided);
+}
+
+/* Takes the yes, and sends it unless time has passed or has to pass. */
+static void drain_confirm_stop(struct drain *d, json *frame, bool has_moved)
+{
+	const usec_t left = drain_boot_time_left(d);
+
+	d->granted = frame;
+	if (drain_refuse_for_installers(d))
+		return;
+	if (!has_moved && left == 0) {
+		command_reply(d->cmd, TAKE(d->granted));
+		return;
+	}
+	await_done(&d->await);
+	d->boots = loop_timer_new(d->cmd->env->rt->loop, "last boots", drain_decide_again, d);
+	loop_timer_after(d->boots, left);
+}
+
 static void drain_finish(struct drain *d, const char *status, int64_t moved, int64_t stay)
 {
 	json *end, *frame = command_end(d->cmd, &end);
@@ -150,17 +204,13 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 	json_set_number(end, "stay", stay);
 	if (d->before)
 		json_set_bool(end, "changed", false);
-	if (d->stop)
+	if (d->stop) {
 		json_set_bool(end, "can_stop", true);
-	else
+		drain_confirm_stop(d, frame, moved > 0);
+	} else {
 		drain_warn_of_quorum(d, end);
-	if (!d->stop || moved == 0) {
 		command_reply(d->cmd, frame);
-		return;
 	}
-	d->granted = frame;
-	await_done(&d->await);
-	command_decide_stop(d->cmd, d->force, drain_on_decided);
 }
 
 static void drain_finish_all(struct drain *d)
@@ -283,7 +333,7 @@ static void drain_check(void *arg)
 		return;
 	}
 	if (!drain_order_of(d)) {
-		command_fail(d->cmd, "the drain was cancelled (collective undrain)");
+		command_fail(d->cmd, CANCELLED);
 		return;
 	}
 	if (!node_scan_catch_up(db, loop, loop_now(loop) + COMMAND_SLICE)) {
@@ -416,7 +466,10 @@ static void drain_on_decided(struct command *cmd, json *answer)
 	}
 	json_free(answer);
 	if (d->granted) {
-		command_reply(cmd, TAKE(d->granted));
+		if (!held)
+			command_fail(cmd, CANCELLED);
+		else if (!drain_refuse_for_installers(d))
+			command_reply(cmd, TAKE(d->granted));
 		return;
 	}
 	d->before = held ? order_text(held) : NULL;

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "members/readiness.h"
+#include "command/installing.h"
 #include "command/jobs.h"
 #include "command/roll_call.h"
 #include "command/row_stream.h"
@@ -153,7 +154,12 @@ static void can_stop_answer(struct can_stop *w)
 	struct lists lists = {json_new_array(), json_new_array()};
 	json *answer = json_new_object(), *names;
 	CLEANUP(freep) char *finding = status_unwritable(w->cmd->env->status);
+	CLEANUP(freep) char *installing = NULL;
 
+	/* A drain waits for installers after its order, since only that keeps further ones away. */
+	if (!w->force && !w->facts.drains)
+		installing = installing_describe(w->cmd, w->without, w->n_named);
+	w->facts.installing = installing;
 	w->facts.unwritable = *w->alarm.text ? w->alarm.text : finding;
 	w->facts.leaderless = !roster_leader_member(member_roster(w->cmd->env->parts->member));
 	w->facts.quorum = member_quorum(w->cmd->env->parts->member);

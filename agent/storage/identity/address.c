@@ -16,6 +16,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "identity/floating.h"
 
 #define DUMP_PART_MAX 32768 /* the kernel sends no more at once */
 
@@ -25,6 +26,7 @@ enum tenure {
 	TENURE_RENEWED,	 /* by DHCP or by router advertisements */
 	TENURE_FLOATING, /* configured as keepalived and Pacemaker do it */
 	TENURE_EXPIRING, /* temporary (RFC 8981), or deprecated */
+	TENURE_VIRTUAL,	 /* keepalived's configuration names it */
 	TENURE_LINK,	 /* 169.254.0.0/16: the link to the BMC has the same one on every server */
 	TENURE_UNUSABLE, /* link-local IPv6, or it has not passed duplicate address detection */
 };
@@ -97,6 +99,17 @@ static bool interface_is_usable(int fd, unsigned index)
 	       (request.ifr_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP;
 }
 
+static void mark_virtual(struct local_address *all, size_t n)
+{
+	struct floating floating;
+
+	floating_read(&floating, FLOATING_CONF);
+	for (size_t i = 0; i < n; i++) {
+		if (floating_has(&floating, all[i].text))
+			all[i].tenure = TENURE_VIRTUAL;
+	}
+}
+
 /* Reads the usable addresses from the kernel, because getifaddrs() omits their flags. The caller frees *ret. */
 static size_t local_addresses(struct local_address **ret)
 {
@@ -125,6 +138,7 @@ static size_t local_addresses(struct local_address **ret)
 				n++;
 		}
 	}
+	mark_virtual(*ret, n);
 	return n;
 }
 
@@ -144,6 +158,23 @@ static bool is_alternative(const struct local_address *a, const struct local_add
 	/* it has no subnet, or one that is being renumbered */
 	return a->info.ifa_index == of->info.ifa_index && a->tenure < of->tenure &&
 	       (is_host_prefix(&of->info) || (of->info.ifa_flags & IFA_F_DEPRECATED));
+}
+
+/* A server that hands a whole subnet to keepalived talks to the others in another one, most likely on the same wire. */
+static const struct local_address *fixed_substitute(
+	const struct local_address *all, size_t n, const struct local_address *of)
+{
+	const struct local_address *best = of;
+
+	for (const struct local_address *a = all; a < all + n; a++) {
+		if (a->tenure > TENURE_RENEWED || a->info.ifa_family != of->info.ifa_family)
+			continue;
+		if (a->info.ifa_index == of->info.ifa_index)
+			return a;
+		if (best == of)
+			best = a;
+	}
+	return best;
 }
 
 char *address_lasting(const char *address, bool if_expiring)
@@ -166,6 +197,8 @@ char *address_lasting(const char *address, bool if_expiring)
 			(alike ? a->created < best->created : a->tenure < best->tenure))
 			best = a;
 	}
+	if (best->tenure == TENURE_VIRTUAL)
+		best = fixed_substitute(all, n, best);
 	return xstrdup(best->text);
 }
 

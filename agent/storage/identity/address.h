@@ -35,6 +35,7 @@ void address_list_init(struct address_list *list, const char *configured,
 void address_list_done(struct address_list *list);
 
 /* Returns the address of this host in the same network that can be expected to last longest, or else `address`.
+ * For one of keepalived (identity/floating.h) it also considers other networks.
  * if_expiring: only a temporary or deprecated one is replaced. The caller frees it. */
 char *address_lasting(const char *address, bool if_expiring);
 /* True: an interface has this address, also if the list is too short for it. */

@@ -1,6 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/address.c %D%/address.h \
 	%D%/certmaker.c %D%/certmaker.h \
+	%D%/floating.c %D%/floating.h \
 	%D%/identity.c %D%/identity.h \
 	%D%/install.c %D%/install.h \
 	%D%/keyring.c %D%/keyring.h \

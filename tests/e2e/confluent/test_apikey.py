@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import resource
 import select
 import socket
 import ssl
@@ -13,7 +14,7 @@ import pytest
 from harness.follower_link import Frames
 from harness.hosting import External
 from harness.networks import AGENT_PORT, Namespaces
-from harness.node_key import GREETING, Handshake, Refused, register
+from harness.node_key import END, GREETING, Handshake, Refused, field, register
 from harness.shipped import stalled
 from harness.wait import holds_for, wait_until
 
@@ -22,9 +23,9 @@ pytestmark = pytest.mark.confluent
 FAR, FAR6 = "192.0.2.7", "2001:db8::7"  # reach mgt1, but belong to none of its networks
 
 
-def start_pair(make_site):
+def start_pair(make_site, **options):
     """The etcd is external, so that either member can lose it and still reach the other."""
-    return make_site(etcd=External(), network=Namespaces(), log={"level": "debug"}).start(2).agents
+    return make_site(etcd=External(), network=Namespaces(), log={"level": "debug"}, **options).start(2).agents
 
 
 def on_host(host, line):
@@ -320,7 +321,9 @@ def test_a_member_that_is_out_of_reach_or_without_quorum(new_site, short_leases)
     assert one.world.etcd.get(one.world.key("barrier/mgt2"))
     one.world.cut_off(two)
     two.loses_quorum()
-    assert_refused(two, "h2", "quorum")
+    with pytest.raises(socket.timeout):
+        ask(two, "h2", timeout=1)
+    wait_until(lambda: re.search("apikey: h2 at .* while waiting: .*quorum", two.text), 30, "the reason in the log")
     assert stored(one, "h2", "deployment.apiarmed") == "once"
 
 
@@ -351,3 +354,88 @@ def test_a_rollback_outlasts_a_loss_of_quorum(new_site, short_leases):
     holds_for(lambda: stored(one, "i1", "deployment.apiarmed") != "once", 6, "the node stays disarmed")
     one.world.reconnect(one)
     wait_until(lambda: stored(one, "i1", "deployment.apiarmed") == "once", 60, "the rollback")
+
+
+def send_request(stack, member, name, **kwargs):
+    """As clortho, up to its wait for the answer."""
+    handshake = stack.enter_context(connect(member, timeout=10, **kwargs))
+    handshake.send_name(name)
+    handshake.send_key(handshake.read_nonce())
+    return handshake
+
+
+@pytest.mark.essential
+@pytest.mark.takes(30)
+def test_requests_wait_for_quorum_unless_the_node_has_left_or_got_its_key_elsewhere(new_site, short_leases):
+    one, two = start_pair(new_site)
+    two.run("nodedefine waits,leaves,once deployment.apiarmed=once")
+    two.run("nodedefine always deployment.apiarmed=continuous")
+    one.world.cut_off(two)
+    two.loses_quorum()
+    one.run("nodedefine late deployment.apiarmed=once")
+    with contextlib.ExitStack() as stack:
+        nodes = {name: send_request(stack, two, name) for name in ("waits", "leaves", "once", "always")}
+        late = stack.enter_context(connect(two, timeout=10))
+        late.send_name("late")
+        assert [node.read(2) for node in (late, *nodes.values())] == [field(END)] * 5
+        nodes["leaves"].close()
+        elsewhere = {name: ask(one, name, timeout=10) for name in ("once", "always")}
+        one.world.reconnect(two)
+        late.send_key(late.read_nonce())
+        for name, node in (("waits", nodes["waits"]), ("late", late)):
+            assert node.read_answer() == stored(one, name, "crypted.selfapikey")
+            assert stored(one, name, "deployment.apiarmed") == ""
+        for name, key in elsewhere.items():
+            with pytest.raises(Refused):
+                nodes[name].read_answer()
+            assert stored(one, name, "crypted.selfapikey") == key
+    assert stored(one, "leaves", "deployment.apiarmed") == "once"
+
+
+@pytest.mark.takes(18)
+def test_a_request_waits_no_longer_than_the_grace(new_site, short_leases):
+    one, two = start_pair(new_site, hardware={"grace": 11})
+    two.run("nodedefine o1 deployment.apiarmed=once")
+    one.world.cut_off(two)
+    two.loses_quorum()
+    began = time.monotonic()
+    assert_refused(two, "o1", "its time ran out while waiting", timeout=10)
+    assert time.monotonic() - began >= 11 and stored(one, "o1", "deployment.apiarmed") == "once"
+
+
+@pytest.mark.takes(40)
+def test_a_request_outlasts_a_cut_during_its_disarming(new_site, short_leases):
+    one, two = start_pair(new_site)
+    one.run("nodedefine p1 deployment.apiarmed=once")
+    with connect(one, timeout=10) as handshake:
+        with stalled("confluent", two.world.servers[1]):
+            offer_key(one, handshake, "p1")
+            for member in (one, two):
+                member.knows(revision(one, "p1", "crypted.selfapikey"))
+            one.world.cut_off(one)
+        assert [handshake.read(2) for _ in range(5)] == [field(END)] * 5
+        one.world.reconnect(one)
+        assert handshake.read_answer() == stored(one, "p1", "crypted.selfapikey")
+    assert stored(one, "p1", "deployment.apiarmed") == ""
+
+
+@pytest.mark.alone
+@pytest.mark.takes(60)
+def test_2000_nodes_wait_and_other_writes_pass_them(new_site, short_leases):
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    one, two = start_pair(new_site, hardware={"grace": 180})
+    two.run("nodedefine q1-q2000 deployment.apiarmed=once deployment.pendingprofile=tiny")
+    one.world.serving()
+    one.world.cut_off(two)
+    two.loses_quorum()
+    with contextlib.ExitStack() as stack:
+        nodes = {f"q{i}": send_request(stack, two, f"q{i}", source=f"127.1.{i // 200}.{i % 200 + 1}")
+                 for i in range(1, 2001)}
+        assert two.on_nodes("nodelist", "q7").out == "q7\n"
+        one.world.reconnect(two)
+        wait_until(two.is_active, 60, "mgt2 to be back")
+        two.run("nodeattrib n1 location.u=1")
+        keys = {name: node.read_answer() for name, node in nodes.items()}
+    hashes = [k for k in one.world.etcd.list(one.world.key("nodes/q")) if k.key.endswith("/crypted.selfapikey")]
+    assert keys == {k.key.split("/")[-2]: k.value for k in hashes}
+    assert sum(k.mod_revision > revision(one, "n1", "location.u") for k in hashes) > 1000

@@ -13,7 +13,7 @@ import pytest
 from harness import shipped
 from harness.confluents import followers
 from harness.load import TIMEOUT, Refused, Writer
-from harness.racks import BREAKS, DELAYS, HANGS, LOSES_ETCD, POWER, Racks
+from harness.racks import BREAKS, DELAYS, ENDS_AGENT, HANGS, LOSES_ETCD, POWER, STALLS_AGENT, Racks
 from harness.released import FORMER_BRIDGE, use_released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
@@ -30,8 +30,8 @@ FAULTS = {
     "{} is cut off": (LOSES_ETCD, shipped.cut),
     "all etcds stall": (LOSES_ETCD, lambda _, *servers: shipped.stalled("etcd", *servers)),
     "the etcd of {} stalls": (LOSES_ETCD, lambda _, server: shipped.stalled("etcd", server)),
-    "the agent of {} stalls": (DELAYS, lambda _, server: shipped.stalled("agent", server)),
-    "the agent of {} restarts": (DELAYS, lambda _, server: shipped.terminated("agent", server)),
+    "the agent of {} stalls": (STALLS_AGENT, lambda _, server: shipped.stalled("agent", server)),
+    "the agent of {} restarts": (ENDS_AGENT, lambda _, server: shipped.terminated("agent", server)),
     "the bridge of {} is killed": (BREAKS, lambda _, server: shipped.killed("bridge", server)),
     "the bridge of {} restarts": (BREAKS, lambda _, server: shipped.terminated("bridge", server)),
     "the bridge of {} stalls": (DELAYS, lambda _, server: shipped.stalled("bridge", server)),

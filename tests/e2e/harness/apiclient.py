@@ -1,15 +1,16 @@
-"""A node that repeats only what confluent's `apiclient` repeats.
+"""A node that repeats only what its kind of installer repeats (installer_kinds.py).
 
-It asks for a key until it gets one. Any other request goes to the next server only if this one or its confluent is
-down, which a web server reports as 503. Each other failure ends the installation."""
+A request of apiclient goes to the next server if this one or its confluent is down, which a web server reports as 503.
+Each other failure ends the installation."""
 
 import collections
 import http.client
 import time
 
 from .installer import Installer
+from .installer_kinds import APICLIENT, CLORTHO, CURL, ENTERPRISE_LINUX, HTTP_TIMEOUT, KEY_TIMEOUTS
 
-KEY_TIMEOUT, TIMEOUT = 1, 15  # seconds for which apiclient waits for an answer
+KEY_TIMEOUT = KEY_TIMEOUTS[APICLIENT]
 LATE = "no answer in time"
 
 # status: of HTTP, or LATE. The times are monotonic.
@@ -17,7 +18,7 @@ Request = collections.namedtuple("Request", "step server status began ended")
 
 
 class Failed(Exception):
-    """apiclient has exited. `requests` are those that had to fail for that."""
+    """The installer has given up. `requests` are those that had to fail for that."""
 
     def __init__(self, requests):
         super().__init__(requests)
@@ -27,8 +28,9 @@ class Failed(Exception):
 class ApiClient(Installer):
     """One installation. `servers` have answered its search; `requests` are all that it has sent with its key."""
 
-    def __init__(self, name, uuid):
+    def __init__(self, name, uuid, kind=ENTERPRISE_LINUX):
         super().__init__(name, uuid)
+        self.kind, self.deploy_server = kind, None
         self.servers, self.requests = [], []
         self.keyed_at = self.keyed_by = None
 
@@ -38,13 +40,16 @@ class ApiClient(Installer):
         return self.servers
 
     def ask_for_key(self):
-        """One round of its servers."""
-        self.keyed_by = next((one for one in self.servers if self.step("key", one, KEY_TIMEOUT)), None)
+        """One round of its servers. Raises Failed if the node would go on without a key."""
+        began, servers = time.monotonic(), self.servers[:1] if self.kind.key == CLORTHO else self.servers
+        self.keyed_by = next((one for one in servers if self.step("key", one, KEY_TIMEOUTS[self.kind.key])), None)
         if self.keyed_by:
             self.keyed_at = time.monotonic()
+        elif self.kind.key_pause is None:
+            raise Failed([Request("key", servers[0], "no key", began, time.monotonic())])
         return self.key
 
-    def send(self, step, server, timeout=TIMEOUT):
+    def send(self, step, server, timeout=HTTP_TIMEOUT):
         """Errors of the connection get the status with which a web server in front of confluent reports them."""
         began = time.monotonic()
         try:
@@ -60,11 +65,14 @@ class ApiClient(Installer):
         return self.requests[-1]
 
     def call(self, step):
-        """Returns the request that has succeeded, or raises Failed."""
-        for server in self.servers:
+        """Returns the request that has succeeded, or raises Failed. curl gets the stricter timeout of apiclient."""
+        stays = self.kind._asdict().get(step) == CURL
+        servers = [self.deploy_server or self.servers[0]] if stays else self.servers
+        for server in servers:
             request = self.send(step, server)
             if request.status == 200:
+                self.deploy_server = self.deploy_server or server
                 return request
             if request.status != 503:
                 raise Failed([request])
-        raise Failed(self.requests[-len(self.servers):])
+        raise Failed(self.requests[-len(servers):])

@@ -161,14 +161,19 @@ class Room:
         self.ssh = socketserver.ThreadingUnixStreamServer(f"{self.folder}/ssh.sock", Ssh)
         spawn(self.ssh.serve_forever)
 
-    def boot(self):
+    def boot_servers(self):
         done = subprocess.run(["make", "-C", BUILD, "install", f"DESTDIR={self.folder}/built"], capture_output=True,
                               text=True, check=False)
         assert done.returncode == 0, done.stderr
         for name in self.NAMES:
             self.servers[name] = self.SERVER(self, name)
         for server in self.servers.values():
-            server.wait().write("/usr/bin/ssh", SSH, "0755")
+            server.wait()
+
+    def boot(self):
+        self.boot_servers()
+        for server in self.servers.values():
+            server.write("/usr/bin/ssh", SSH, "0755")
         host = self.wire.host("nodes")
         self.serial = Serial(host.run(Serial.listen))
         self.serial.address = f"{host.ip}:{self.serial.port}"

@@ -84,8 +84,14 @@ class Handshake:
         proof = field(HMAC, hmac.digest(token.encode(), self.hash.encode(), hashlib.sha256)) if token else field(END)
         self.socket.sendall(field(NAME, name.encode()) + proof)
 
+    def read_header(self):
+        """Skips empty fields, as clortho does. apiclient has left before the first one is sent."""
+        while (header := self.read(2)) == field(END):
+            pass
+        return header
+
     def read_nonce(self):
-        kind, size = self.read(2)
+        kind, size = self.read_header()
         if kind == SEALED:
             raise Refused(self.read(size << 8 | self.read(1)[0])[:-1].decode())
         assert kind == NONCE
@@ -95,13 +101,12 @@ class Handshake:
         self.socket.sendall(field(ECHO, nonce) + field(HASH, self.hash.encode()) + field(END))
 
     def read_answer(self):
-        assert self.read(2) == field(ACCEPTED)
+        assert self.read_header() == field(ACCEPTED)
         return self.hash
 
 
 def register(server, name, token=None, **kwargs):
-    """Returns the hash that is the node's crypted.selfapikey now, or raises Refused. The real installer has timeout=1,
-    and tries again after TimeoutError as after Refused."""
+    """Returns the hash that is the node's crypted.selfapikey now, or raises Refused."""
     with Handshake(server, **kwargs) as handshake:
         handshake.send_name(name, token)
         handshake.send_key(handshake.read_nonce())

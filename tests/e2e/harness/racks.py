@@ -5,7 +5,7 @@ Whatever happens:
 * no server answers a node's key with 401, and no node gets a second key;
 * etcd has each report that was acknowledged;
 * no server offers a boot after `staged` was acknowledged, unless it is of a former release and lacks its bridge;
-* each node that boots gets a key in the end.
+* each node that boots gets a key, at its only request if it is of such a kind.
 
 An installation may fail only for a reason that Racks.excuse() names."""
 
@@ -24,6 +24,7 @@ from .agent import AGENT
 from .apiclient import KEY_TIMEOUT, LATE, ApiClient, Failed
 from .following import DEADLINE
 from .installer import arm
+from .installer_kinds import CLORTHO, KEY_TIMEOUTS, KINDS
 from .wait import Timeout, wait_until
 
 LANES = 4  # installations at a time in each rack
@@ -35,12 +36,16 @@ REBOOT = shipped.TTL  # from `nodedeploy` to the boot; real firmware takes much 
 BRIDGED = 8.5  # A report is answered in time if the outage that holds it back ends within this time.
 ELECTION = 6  # from the loss of one voter until etcd has a leader, and all members use another voter
 DROPOUT = 6.5  # Release 0.5.0 waits for an offline member until it has had its own lease for this long.
+SILENCE = KEY_TIMEOUTS[CLORTHO] - 4  # An agent that stalls for so long may miss the time of its next empty field.
+START = 3  # from the start of an agent until it listens
 SPREAD = 1  # in which a change reaches a healthy confluent
 ANSWERED = 10  # A report is answered after this time, even if a candidate does not have it.
 RECOVERY = 3 * DEADLINE
 
 # What a fault does to its servers.
 DELAYS = "delays their writes"
+STALLS_AGENT = "also keeps their agents from answering"
+ENDS_AGENT = "also closes the connections of their agents"
 HANGS = "also lets requests queue up at their confluents"
 LOSES_ETCD = "also takes their voters from etcd"
 BREAKS = "leaves their confluents without a leader"
@@ -84,7 +89,7 @@ class Racks:
         self.heads = shipped.heads(site)
         self.etcds = [one.agent.client() for one in self.heads]
         self.faults, self.nodes, self.failed, self.violations = [], [], [], []
-        self.profiles = itertools.count(1)
+        self.profiles, self.kinds = itertools.count(1), itertools.cycle(KINDS)
         self.finishing, self.aborted = threading.Event(), threading.Event()
 
     @contextlib.contextmanager
@@ -110,7 +115,7 @@ class Racks:
         self.faults.append(fault)
         yield
         fault.ended = time.monotonic()
-        if effect in (DELAYS, HANGS) and bridge.dead:
+        if effect in (DELAYS, STALLS_AGENT, ENDS_AGENT, HANGS) and bridge.dead:
             fault.effect = BREAKS
 
     # what the nodes do
@@ -128,7 +133,7 @@ class Racks:
         candidates = rack.candidates[::-1] if number % 2 else rack.candidates
         while not self.finishing.is_set():
             name, profile = self.repeat(rack.next_node, f"a node of {rack.name} that has not failed")
-            node = ApiClient(name, self.uuid)
+            node = ApiClient(name, self.uuid, next(self.kinds))
             self.nodes.append(node)
             try:
                 if self.boot(node, candidates):
@@ -255,9 +260,25 @@ class Racks:
                    (server is not node.keyed_by or node.keyed_at < fault.ended)
                    for fault in self.faults if server in fault.servers or fault.servers[1:])
 
+    def excuse_key(self, request):
+        """Returns why a node's only request for its key was allowed to fail, or None."""
+        if request.server.helper_program != AGENT:
+            return "its server is of a former release"
+        for fault in self.faults:
+            if request.server not in fault.servers or fault.ended + START < request.began or \
+                    fault.began > request.ended:
+                continue
+            if fault.effect in (ENDS_AGENT, POWER):
+                return "its agent has ended"
+            if fault.effect == STALLS_AGENT and fault.ended - fault.began >= SILENCE:
+                return "its agent was silent for too long"
+        return None
+
     def excuse(self, node, request):
         """Returns why this request was allowed to fail, or None."""
         server = request.server
+        if request.step == "key":
+            return self.excuse_key(request)
         if self.is_broken(server, request.began, request.ended):
             return "its server lacked power or a bridge"
         if request.status == 500 and server.helper_program != AGENT:

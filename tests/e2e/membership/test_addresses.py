@@ -10,6 +10,7 @@ import pytest
 
 from harness.firewall import firewall, on, rules
 from harness.hosting import Migrating
+from harness.keepalived import mount_configuration
 from harness.networks import Namespaces
 from harness.own import table
 from harness.ports import free_port
@@ -182,6 +183,18 @@ def test_etcd_takes_no_address_that_a_server_has_only_for_a_while(new_site, own,
         on(mgt2, "ip", "route", "add", "10.88.0.0/25", "dev", "second", "src", "10.88.0.102")
     join(site, mgt1.start(), mgt2.start(), f"[{reached}]" if ":" in reached else reached)
     assert [listens_at(server) for server in servers] == lasting
+
+
+def test_a_join_at_addresses_of_keepalived_leaves_the_members_at_their_fixed_ones(new_site):
+    site = new_site(network=Namespaces(), confluent=None)
+    servers = mgt1, mgt2 = pair(site)
+    add_network(servers, "10.88.0.{}/24", "10.89.0.{}/24")
+    for server in servers:
+        mount = mount_configuration(server, "10.88.0.1/24", "10.88.0.2/24")
+        server.enter = [*server.enter, "unshare", "--mount", "sh", "-c", f'{mount} && exec "$@"', "sh"]
+    join(site, mgt1.start(), mgt2.start(), "10.88.0.1")
+    assert [listens_at(server) for server in servers] == ["10.89.0.1", "10.89.0.2"]
+    assert "10.88." not in mgt1.collective("status").out
 
 
 @pytest.mark.takes(40)

@@ -16,6 +16,7 @@ from harness.confluent import CONFLUENT
 from harness.deploying import DeadMount, Deployers, run
 from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE
+from harness.keepalived import mount_configuration
 from harness.required import missing
 from harness.wait import wait_until
 
@@ -231,6 +232,19 @@ def test_a_port_at_which_confluent_does_not_listen_is_named(stand_ins):
     one.agent.run("noderemove pxe")
     expect_finding("boot_ports", report, "mgt3", "4011")
     assert len(report["findings"]) == 1
+
+
+@pytest.mark.stand_in
+def test_floating_addresses_have_to_be_in_the_certificate_and_not_those_of_members(stand_ins):
+    one, _, three = stand_ins.servers
+    three.shell(mount_configuration(three.agent, "10.88.0.1/24", three.agent.host.ip))
+    try:
+        report = check(one.agent)
+    finally:
+        three.shell("umount -l /etc")
+    expect_finding("floating_certificate", report, "mgt3", "lacks 10.88.0.1, which")
+    expect_finding("floating_member", report, "mgt3", three.agent.host.ip)
+    assert len(report["findings"]) == 2
 
 
 def test_pending_nodes_that_cannot_boot_are_named(dep):

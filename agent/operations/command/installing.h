@@ -1,0 +1,17 @@
+/*
+ * What the stop of a member would do to nodes that boot or install from it. A member that is offline has no such nodes.
+ */
+#ifndef COMMAND_INSTALLING_H
+#define COMMAND_INSTALLING_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct command;
+
+/* Returns a sentence that names the nodes that are installing from these members; the caller frees it. NULL: none is. */
+char *installing_describe(const struct command *cmd, const char *const *members, size_t n);
+/* True: the member deploys, and has been offering a boot to some node. Confluent does not report who has taken an offer. */
+bool installing_may_begin(const struct command *cmd, const char *member);
+
+#endif

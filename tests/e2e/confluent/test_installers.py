@@ -1,0 +1,142 @@
+"""A planned stop waits for the nodes that install from the member, and status names those whose server was lost."""
+
+import json
+import time
+
+import pytest
+
+from harness import shipped
+from harness.deploying import Deployers
+from harness.findings import findings, wait_finding, wait_no_finding
+from harness.following import DEADLINE
+from harness.installer import Installer, arm, meanwhile
+from harness.wait import wait_until
+
+pytestmark = [pytest.mark.stand_in, pytest.mark.needs("root")]
+
+ALL = "collective.managercandidates=mgt1,mgt2,mgt3"
+PROFILES = {"image": {"rootimg.sfs": "", "profile.yaml": "kernelargs: quiet # add installtodisk to install\n"},
+            "genesis": {"scripts/onboot.sh": ""},
+            "clone": {"rootimg.sfs": "", "profile.yaml": "kernelargs: quiet installtodisk # or not\n"}}
+
+
+@pytest.fixture(name="site")
+def make_site(new_site):
+    site = new_site(confluent=Deployers(real=False))
+    site.confluents.start()
+    site.run("nodedefine probe")
+    site.wait_voters(3)
+    site.confluents.deploy()
+    for server in site.servers:
+        for profile, files in PROFILES.items():
+            for name, text in files.items():
+                path = server.files / "public/os" / profile / name
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_text(text)
+    # This also has each member inspect its files.
+    wait_until(lambda: site.agents[0].collective("status", "--wait", "--timeout", "0").rc == 0, DEADLINE, "OK", 1)
+    return site
+
+
+def begin(site, name, server, profile="tiny"):
+    arm(site, name, ALL)
+    server.agent.run(f"nodeattrib {name} deployment.pendingprofile={profile}")
+    node = Installer(name, server.state()["uuid"])
+    assert node.step("key", server)
+    return node
+
+
+def wait_recorded(site, server, *nodes):
+    def has_them():
+        record = site.etcd.get(site.key(f"installers/{server}"))
+        assert sorted(json.loads(record.value)["nodes"] if record else []) == sorted(nodes)
+        return [record]
+    if record := wait_until(has_them, DEADLINE, f"the record of {server}")[0]:
+        site.agents[0].knows(record.mod_revision)
+
+
+def reasons(member, *words):
+    answer = member.collective(*words, "--json", timeout=120)
+    return [row["text"] for row in json.loads(answer.out).get("reasons", [])]
+
+
+@pytest.mark.essential
+@pytest.mark.takes(45)
+def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
+    mgt1, server = site.agents[0], site.servers[1]
+    first = begin(site, "a1", server)
+    for profile in ("image", "genesis"):
+        begin(site, profile, server, profile)
+    arm(site, "a2", ALL)
+    arm(site, "tied", "collective.managercandidates=mgt2")
+    second, tied = Installer("a2", first.uuid), Installer("tied", first.uuid)
+    wait_recorded(site, server, "a1")
+    busy = ["1 node is installing from mgt2: a1 (wait up to 60 min, or use --force)"]
+    assert reasons(mgt1, "status", "--can-stop", "mgt2") == busy
+    assert reasons(mgt1, "status", "--can-stop", "mgt2", "--force") == []
+    assert reasons(mgt1, "status", "--can-stop", "mgt3") == []
+
+    assert mgt1.collective("drain", "mgt2").rc == 0
+    site.serving()
+    assert second.step("offer", server)
+    assert reasons(mgt1, "drain", "mgt2", "--stop") == busy
+    wait_until(lambda: second.ask(server, "offer") is False, DEADLINE, "the offers to end")
+    assert not second.step("search", server) and second.step("offer", site.servers[0]) and tied.step("offer", server)
+    assert first.step("staged", server)
+    assert reasons(mgt1, "drain", "mgt2", "--stop") == busy
+    assert first.step("complete", server)
+
+    # A node that has taken one of the last offers asks for its key while the next stop waits.
+    def ask_late():
+        wait_until(lambda: second.ask(server, "offer") is False, DEADLINE, "the offers to end")
+        assert second.step("key", server)
+    assert mgt1.collective("undrain", "mgt2", "--stop").rc == 0
+    wait_until(lambda: second.step("offer", server), DEADLINE, "the offers to return")
+    with meanwhile(ask_late):
+        assert reasons(mgt1, "drain", "mgt2", "--stop") == [busy[0].replace("a1", "a2")]
+    assert second.step("complete", server)
+    assert reasons(mgt1, "drain", "mgt2", "--stop") == []
+    wait_recorded(site, server)
+
+
+@pytest.mark.takes(15)
+def test_an_installer_holds_a_stop_over_a_restart_but_only_for_an_hour(site):
+    mgt1, server = site.agents[0], site.servers[1]
+    for name in ("alive", "dead"):
+        begin(site, name, server)
+    wait_recorded(site, server, "alive", "dead")
+    with shipped.terminated("agent", server):
+        record = json.loads(site.etcd.get(site.key("installers/mgt2")).value)
+        record["nodes"]["dead"]["at"] = int(time.time()) - 3600
+        site.etcd.put(site.key("installers/mgt2"), json.dumps(record))
+    wait_recorded(site, server, "alive")
+    assert any("from mgt2: alive (" in text for text in reasons(mgt1, "status", "--can-stop", "mgt2"))
+    assert not findings(mgt1, "install_cut_off")
+
+
+@pytest.mark.essential
+@pytest.mark.takes(25)
+def test_the_installers_of_a_lost_server_are_named_until_they_are_dealt_with(site):
+    mgt1, server = site.agents[0], site.servers[2]
+    nodes = [begin(site, f"a{number}", server, profile) for number, profile in enumerate(["tiny", "tiny", "clone"], 1)]
+    begin(site, "diskless", server, "image")
+    begin(site, "other", site.servers[1])
+    wait_recorded(site, server, "a1", "a2", "a3")
+    with server.may_lose("confluent"):
+        server.agent.kill()
+        site.end_lease(server.agent)
+        row = wait_finding(mgt1, "install_cut_off")
+        assert row["text"] == "3 nodes have not finished installing since their server mgt3 was lost: a[1:3]"
+        assert row["remedy"] == "To install them again: nodedeploy -r -n 'a[1:3]'"
+        assert site.stored("a1", "deployment.apiarmed") == ""
+
+        record = json.loads(site.etcd.get(site.key("installers/mgt3")).value)
+        site.etcd.put(site.key("installers/mgt3"), json.dumps(record | {"floats": True}))
+        assert wait_finding(mgt1, "install_moved")["level"] == "notice" and not findings(mgt1, "install_cut_off")
+        assert nodes[0].step("complete", site.servers[0])
+        assert mgt1.collective("delete", "mgt3").rc == 0
+        assert wait_finding(mgt1, "install_moved")["text"].endswith(": a[2:3]")
+        with site.set_up():
+            mgt1.run("nodeattrib a2,a3 deployment.apiarmed=once")
+        wait_no_finding(mgt1, "install_moved")
+        wait_recorded(site, server)
