@@ -631,7 +631,7 @@ static bool follow_can_substitute(struct follow *f, const char *name)
 	if (!m || !m->is_active || orders_stop(f->config.orders, name) ||
 		orders_outage(f->config.orders, name))
 		return false;
-	return followers_include(
+	return followers_can_deploy(
 		&f->followers, replica_get(member_replica(f->config.member), status));
 }
 

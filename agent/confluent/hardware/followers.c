@@ -3,21 +3,26 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "findings/facts.h"
 #include "store/store.h"
 #include "wire/json.h"
 
 struct followers_row {
 	char *key;
 	int64_t revision;
-	bool followed;
+	bool followed, deploys;
 };
 
-static bool status_has_site(const struct store_kv *status)
+static void row_read(struct followers_row *row, const struct store_kv *status)
 {
 	CLEANUP(json_freep) json *record = NULL;
+	const char *site;
 
-	return json_parse(status->value, status->value_len, &record, NULL) == 0 &&
-	       json_get(record, "site");
+	row->revision = status->mod_revision;
+	row->followed = json_parse(status->value, status->value_len, &record, NULL) == 0 &&
+			json_get(record, "site");
+	site = json_text(json_get(record, "site"));
+	row->deploys = site && *site && !text_eq(site, SITE_NONE);
 }
 
 static struct followers_row *followers_row(struct followers *followers, const char *key)
@@ -38,11 +43,15 @@ bool followers_include(struct followers *followers, const struct store_kv *statu
 	if (!status)
 		return false;
 	row = followers_row(followers, status->key);
-	if (row->revision != status->mod_revision) {
-		row->revision = status->mod_revision;
-		row->followed = status_has_site(status);
-	}
+	if (row->revision != status->mod_revision)
+		row_read(row, status);
 	return row->followed;
+}
+
+bool followers_can_deploy(struct followers *followers, const struct store_kv *status)
+{
+	return followers_include(followers, status) &&
+	       followers_row(followers, status->key)->deploys;
 }
 
 void followers_done(struct followers *followers)

@@ -24,6 +24,8 @@ struct followers {
 
 /* status: the member's record below KEY_STATUS; NULL: it has none. */
 bool followers_include(struct followers *followers, const struct store_kv *status);
+/* The same, and it can read the keys that nodes trust. */
+bool followers_can_deploy(struct followers *followers, const struct store_kv *status);
 void followers_done(struct followers *followers);
 
 #endif

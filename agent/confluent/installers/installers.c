@@ -13,12 +13,27 @@
 /* A transaction takes 1 MiB. Only thousands of very long names get near this. */
 #define VALUE_MAX      ((size_t)960 << 10)
 #define ENTRY_OVERHEAD 64
+/* Within this time a node that has missed its answer is armed again. */
+#define ROLLBACK_TIME (10 * USEC_PER_SEC)
 
-static bool installer_runs(const struct installer *one, const struct db *db, uint32_t *ret_node)
+static bool installer_has_key(const struct installer *one, const struct db *db, uint32_t *ret_node)
 {
 	return one->identity && db_node_find(db, one->node, ret_node) &&
 	       deployment_of(db, *ret_node).identity == one->identity &&
-	       deployment_is_unfinished(db, *ret_node) && !deployment_awaits_key(db, *ret_node);
+	       deployment_is_unfinished(db, *ret_node);
+}
+
+static bool installer_runs(const struct installer *one, const struct db *db, uint32_t *ret_node)
+{
+	return installer_has_key(one, db, ret_node) && !deployment_awaits_key(db, *ret_node);
+}
+
+/* True: its key is stored, and its request may still be waiting for the answer. */
+static bool installer_waits(
+	const struct installer *one, const struct db *db, usec_t wall, uint32_t *ret_node)
+{
+	return wall < one->at + INSTALLERS_KEY_TIME && installer_has_key(one, db, ret_node) &&
+	       !deployment_of(db, *ret_node).ordered;
 }
 
 /* A time far in the future is of a clock that was wrong, and must not hold a stop for longer. */
@@ -92,7 +107,8 @@ static void installer_follow_key(
 	has_key = key.mod_revision > one->asked_at;
 	if (has_key)
 		one->identity = deployment_of(f->db, node).identity;
-	if ((has_key && !armed.len) || llabs(f->wall - one->at) > INSTALLERS_KEY_TIME)
+	if (llabs(f->wall - one->at) >
+		(has_key && !armed.len ? ROLLBACK_TIME : INSTALLERS_KEY_TIME))
 		one->asked_at = 0;
 }
 
@@ -122,10 +138,11 @@ static bool installer_update(struct installer *one, const struct installers_fact
 
 void installers_update(struct installers *list, const struct installers_facts *facts)
 {
-	const bool rebooted = !text_starts(facts->boot, list->boot);
+	const bool rebooted = !text_starts(facts->boot, list->boot) || facts->init != list->init;
 	size_t kept = 0;
 
 	snprintf(list->boot, sizeof(list->boot), "%s", facts->boot);
+	list->init = facts->init;
 	for (size_t i = 0; i < list->n; i++) {
 		struct installer *one = &list->at[i];
 
@@ -145,6 +162,7 @@ char *installers_encode(const struct installers *list)
 	json *nodes;
 
 	json_set_str(record, "boot", list->boot);
+	json_set_i64(record, "init", list->init);
 	json_set_bool(record, "floats", list->floats);
 	nodes = json_set(record, "nodes", json_new_object());
 	for (size_t i = 0; i < list->n && size < VALUE_MAX; i++) {
@@ -187,6 +205,7 @@ void installers_decode(struct installers *list, const char *value, size_t len)
 
 	if (json_parse(value, len, &record, NULL) < 0 ||
 		json_str(record, "boot", &boot, NULL) < 0 ||
+		json_i64_or(record, "init", 0, &list->init, NULL) < 0 ||
 		json_bool_or(record, "floats", false, &list->floats, NULL) < 0 ||
 		json_object(record, "nodes", &nodes, NULL) < 0)
 		return;
@@ -204,7 +223,8 @@ usec_t installers_find_running(
 		const usec_t left = installer_time_left(&list->at[i], wall);
 		uint32_t node;
 
-		if (left == 0 || !installer_runs(&list->at[i], db, &node))
+		if (left == 0 || !(installer_runs(&list->at[i], db, &node) ||
+					 installer_waits(&list->at[i], db, wall, &node)))
 			continue;
 		bitset_add(nodes, node);
 		longest = usec_max(longest, left);

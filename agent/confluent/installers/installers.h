@@ -39,8 +39,9 @@ struct installer {
 /* Begins zeroed. */
 struct installers {
 	char boot[INSTALLERS_BOOT_LEN + 1]; /* the kernel's boot id */
-	bool floats;			    /* keepalived moves the server's address */
-	struct installer *at;		    /* ordered by strcmp() */
+	int64_t init; /* the start of process 1: a container or a soft reboot keeps the boot id */
+	bool floats;  /* keepalived moves the server's address */
+	struct installer *at; /* ordered by strcmp() */
 	size_t n;
 };
 
@@ -55,6 +56,7 @@ struct installers_facts {
 	const struct db *db;
 	const json *diskless; /* an object with the profiles that install nothing; may be NULL */
 	const char *boot;     /* begins with the boot id */
+	int64_t init;
 	usec_t wall;
 	usec_t offline_at; /* when the member last went offline; 0: never */
 };

@@ -3,13 +3,15 @@
 
 #include <string.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/client.h"
-#include "identity/floating.h"
+#include "identity/address.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -29,6 +31,7 @@ struct recorder {
 	const struct history *history;
 	struct installers list;
 	bool loaded; /* the list has what the previous run has stored */
+	int64_t init;
 	json *diskless;
 	struct loop_timer *timer;
 	struct etcd_call *call;
@@ -112,14 +115,6 @@ static void recorder_delete_if_obsolete(const struct store_kv *kv, void *arg)
 		recorder_write(r, name, NULL);
 }
 
-static bool address_floats(void)
-{
-	struct floating floating;
-
-	floating_read_active(&floating);
-	return floating.n > 0;
-}
-
 static void recorder_update(struct recorder *r, const char *boot)
 {
 	const char *name = member_name(r->member);
@@ -134,10 +129,12 @@ static void recorder_update(struct recorder *r, const char *boot)
 					    .db = replica_db(replica),
 					    .diskless = r->diskless,
 					    .boot = boot,
+					    .init = r->init,
 					    .wall = clock_wall(),
 					    .offline_at = went ? went->at : 0,
 				    });
-	r->list.floats = r->list.n > 0 && address_floats();
+	/* A server that has just returned does not have its address yet. */
+	r->list.floats = r->list.n > 0 && (r->list.floats || address_subnet_floats());
 	value = installers_encode(&r->list);
 	recorder_write(r, name, value);
 	if (member_leads(r->member))
@@ -149,14 +146,15 @@ static void recorder_on_timer(void *arg)
 	struct recorder *r = arg;
 	CLEANUP(freep) char *boot = recorder_read_boot(r->member, member_name(r->member));
 	struct coord_fence fence;
-	bool awaits_key = false;
+	bool hurries;
 
 	member_fence(r->member, &fence);
 	if (fence.may_write && replica_age(member_replica(r->member)) == 0 && boot)
 		recorder_update(r, boot);
+	hurries = !r->loaded;
 	for (size_t i = 0; i < r->list.n; i++)
-		awaits_key |= r->list.at[i].asked_at != 0;
-	loop_timer_after(r->timer, awaits_key ? usec_min(recorder_interval(r), PERIOD) : PERIOD);
+		hurries |= r->list.at[i].asked_at != 0;
+	loop_timer_after(r->timer, hurries ? usec_min(recorder_interval(r), PERIOD) : PERIOD);
 }
 
 void recorder_add(struct recorder *r, const char *node, int64_t revision)
@@ -174,6 +172,24 @@ void recorder_set_diskless(struct recorder *r, const json *profiles)
 	recorder_schedule(r, 0);
 }
 
+/* Returns it in ticks since the kernel's start; 0: it is not known. */
+static int64_t read_start_of_init(void)
+{
+	const int wanted = 22; /* starttime in proc(5) */
+	CLEANUP(buf_done) struct buf stat = BUF_INIT(4096);
+	const char *word = NULL;
+	int64_t ticks;
+	char *rest;
+
+	if (file_read("/proc/1/stat", &stat, NULL) < 0 || !stat.len)
+		return 0;
+	/* The second field is the name, which may have blanks. */
+	rest = strrchr(stat.data, ')');
+	for (int field = 2; field <= wanted; field++)
+		word = strsep(&rest, " ");
+	return word && num_i64_range(word, 0, INT64_MAX, &ticks) == 0 ? ticks : 0;
+}
+
 struct recorder *recorder_new(
 	struct loop *loop, struct member *member, const struct history *history)
 {
@@ -181,7 +197,8 @@ struct recorder *recorder_new(
 
 	*r = (struct recorder){.loop = loop, .member = member, .history = history};
 	r->timer = loop_timer_new(loop, "installers", recorder_on_timer, r);
-	loop_timer_after(r->timer, PERIOD);
+	r->init = read_start_of_init();
+	loop_timer_after(r->timer, INTERVAL);
 	return r;
 }
 

@@ -8,6 +8,7 @@
 #include <fnmatch.h>
 #include <glob.h>
 #include <inttypes.h>
+#include <netdb.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -316,6 +317,7 @@ struct web {
 	unsigned open;
 	bool reached;
 	struct floating floating;
+	const char *rejected;	  /* one of them at which the certificate was */
 	struct cert *certificate; /* the first one that nodes would accept */
 	struct err unreached;	  /* the error at the first address */
 };
@@ -349,10 +351,10 @@ static void web_on_done(const struct http_response *response, void *arg)
 		(void)!cert_parse(&w->certificate, response->certificates[0], NULL);
 	if (response->status)
 		web_judge(r, response);
+	else if (response->rc == -EPROTO && floating_has(&w->floating, r->address))
+		w->rejected = r->address;
 	else if (response->rc == -EPROTO && text_eq(r->path, WEB_UUID))
-		inspect_problem(w->in,
-			floating_has(&w->floating, r->address) ? "floating" : "certificate", "%s",
-			r->address);
+		inspect_problem(w->in, "certificate", "%s", r->address);
 	else if (response->rc != -EPROTO && response->sent)
 		inspect_problem(w->in, "web", "%s: %s", r->path, response->why);
 	else if (!*w->unreached.text)
@@ -401,12 +403,32 @@ static bool web_write_authorities(const struct inspection *in, int fd)
 	return any;
 }
 
-/* Those that this server holds have been tried. */
+/* member.address may be a name. */
+static void floating_check_member(struct inspection *in, const struct floating *floating)
+{
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+	const char *own = json_text(json_get(in->order, "address"));
+	struct addrinfo *found;
+	char text[NI_MAXHOST];
+
+	if (!floating->n || !own || getaddrinfo(own, NULL, &hints, &found) != 0)
+		return;
+	for (const struct addrinfo *ai = found; ai; ai = ai->ai_next) {
+		if (getnameinfo(ai->ai_addr, ai->ai_addrlen, text, sizeof(text), NULL, 0,
+			    NI_NUMERICHOST) == 0 &&
+			floating_has(floating, text))
+			inspect_problem(in, "address", "%s", text);
+	}
+	freeaddrinfo(found);
+}
+
 static void web_check_floating(const struct web *w)
 {
+	if (w->rejected && !w->certificate)
+		inspect_problem(w->in, "certificate", "%s", w->rejected);
 	for (size_t i = 0; w->certificate && i < w->floating.n; i++) {
 		const char *address = w->floating.at[i];
-		bool covered = address_is_here(address);
+		bool covered = false;
 
 		for (size_t k = 0; k < w->certificate->name_count; k++)
 			covered |= text_eq(w->certificate->names[k], address);
@@ -420,11 +442,9 @@ static void ports_try_web(struct inspection *in, const struct address_list *addr
 	CLEANUP(closep) int fd = memfd_create("authorities", MFD_CLOEXEC);
 	CLEANUP(freep) char *authorities = xasprintf("/proc/self/fd/%d", fd);
 	struct web w = {.in = in, .tls.ca = authorities};
-	const char *own = json_text(json_get(in->order, "address"));
 
 	floating_read_active(&w.floating);
-	if (floating_has(&w.floating, own))
-		inspect_problem(in, "address", "%s", own);
+	floating_check_member(in, &w.floating);
 	if (fd < 0)
 		err_errno(&w.unreached, -errno, "cannot run the test");
 	else if (!web_write_authorities(in, fd))

@@ -202,6 +202,26 @@ char *address_lasting(const char *address, bool if_expiring)
 	return xstrdup(best->text);
 }
 
+bool address_subnet_floats(void)
+{
+	CLEANUP(freep) struct local_address *all = NULL;
+	struct floating active;
+	size_t n;
+
+	floating_read_active(&active);
+	n = active.n ? local_addresses(&all) : 0;
+	for (size_t i = 0; i < n; i++) {
+		bool alone = all[i].tenure == TENURE_VIRTUAL;
+
+		for (size_t k = 0; k < n && alone; k++)
+			alone = all[k].tenure == TENURE_VIRTUAL ||
+				!is_alternative(&all[k], &all[i]);
+		if (alone)
+			return true;
+	}
+	return false;
+}
+
 /* False: it is no address, or one with a zone, which only this host understands. */
 static bool address_text(const struct sockaddr *sa, char ret[INET6_ADDRSTRLEN])
 {

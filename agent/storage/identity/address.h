@@ -38,6 +38,8 @@ void address_list_done(struct address_list *list);
  * For one of keepalived (identity/floating.h) it also considers other networks.
  * if_expiring: only a temporary or deprecated one is replaced. The caller frees it. */
 char *address_lasting(const char *address, bool if_expiring);
+/* True: in some subnet, this host has no address but those that keepalived moves. */
+bool address_subnet_floats(void);
 /* True: an interface has this address, also if the list is too short for it. */
 bool address_is_here(const char *address);
 /* True: no program can listen at this address here. False for NULL and for names. */

@@ -77,6 +77,7 @@ enum event {
 	CUT,
 	RESTART,
 	REBOOT,
+	SOFT_REBOOT,
 	DIE, /* later events do not reach the member */
 };
 #define BEGIN DEPLOY, ASK, HASH, DISARM
@@ -125,6 +126,10 @@ static void apply(enum event event)
 		reload();
 		facts.boot = event == REBOOT ? NEXT_BOOT : BOOT;
 		break;
+	case SOFT_REBOOT:
+		reload();
+		facts.init++;
+		break;
 	case DIE:
 		facts.boot = NULL;
 		break;
@@ -140,7 +145,8 @@ static const struct {
 	int expected;
 } stories[] = {
 	{{DEPLOY, ASK}, NEITHER},
-	{{DEPLOY, ASK, HASH}, NEITHER},
+	{{DEPLOY, ASK, HASH, DIE}, HOLDS},
+	{{BEGIN, HASH, DISARM}, HOLDS},
 	{{DEPLOY, ASK, DISARM}, NEITHER},
 	{{DEPLOY, HASH, DISARM}, NEITHER},
 	{{BEGIN}, HOLDS},
@@ -162,6 +168,7 @@ static const struct {
 	{{BEGIN, DIE, DEPLOY}, NEITHER},
 	{{BEGIN, DIE, DEPLOY, HASH, DISARM, STAGED}, NEITHER},
 	{{BEGIN, REBOOT, HOUR}, CUT_OFF},
+	{{BEGIN, SOFT_REBOOT}, HOLDS | CUT_OFF},
 	{{BEGIN, REBOOT, BEGIN}, HOLDS},
 	{{BEGIN, CUT}, HOLDS},
 	{{BEGIN, CUT, HOUR}, CUT_OFF},
