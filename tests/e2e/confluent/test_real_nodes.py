@@ -1,4 +1,4 @@
-"""Confluent's own scripts finish on the nodes, whichever server stops. The tests build on each other."""
+"""Confluent's own scripts finish on the nodes, whichever server stops."""
 
 import json
 
@@ -91,6 +91,10 @@ def test_a_node_that_has_lost_its_server_is_named_and_installed_again(room):
 @pytest.mark.takes(40)
 def test_a_new_member_reaches_the_old_nodes(room):
     old = room.servers["mgt1"]
+    for node in room.nodes:
+        if not node.has("/root/firstboot.done"):
+            begin(node)
+            node.finish()
     new = room.servers["mgt4"] = Deployer(room, "mgt4").wait()
     enable(new)
     room.join(new)

@@ -37,7 +37,8 @@ Alias /confluent-public {FILES}/public
 ProxyPass /confluent-api/ http://127.0.0.1:4005/ retry=0 disablereuse=on
 </VirtualHost>
 """
-UNIT = "[Service]\nExecStart={}\nRuntimeDirectory=sshd\n[Install]\nWantedBy=multi-user.target\n"
+HTTPD = "[Service]\nExecStart=/usr/sbin/apache2 -DFOREGROUND\n[Install]\nWantedBy=multi-user.target\n"
+SSHD = "[Service]\nExecStart=/usr/sbin/sshd -D\nRuntimeDirectory=sshd\nKillMode=process\n"
 
 # The site's scripts. The first one lasts until the test lets it go on.
 SCRIPTS = {"1-hold": "touch /root/{0}.held; until [ -e /root/{0}.go ]; do sleep 0.2; done",
@@ -96,8 +97,7 @@ class Plugged(Server):
 class Deployer(Plugged):
     def software(self):
         files, binds = super().software()
-        return (files | {"etc/apache2/apache2.conf": APACHE,
-                         "etc/systemd/system/httpd.service": UNIT.format("/usr/sbin/apache2 -DFOREGROUND")},
+        return (files | {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD},
                 [*binds, f"--bind={self.room.shared}:{FILES}"])
 
     def initialize(self):
@@ -118,7 +118,7 @@ class Node(Plugged):
 
     def software(self):
         files, _ = super().software()
-        return (files | {"etc/systemd/system/sshd.service": UNIT.format("/usr/sbin/sshd -D"),
+        return (files | {"etc/systemd/system/sshd.service": SSHD,
                          "etc/ssh/sshd_config": "UsePAM no\nPrintLastLog no\n", "etc/shadow": "root:*:1::::::\n"},
                 [f"--bind-ro={self.room.shared}/public/site:/srv/site", f"--bind-ro={OSDEPLOY}:/srv/osdeploy"])
 
