@@ -915,7 +915,7 @@ static void protect_memory(void)
 /* The unit sets the same limit. Started in another way, a process usually begins with 1,024. */
 static void allow_descriptors(void)
 {
-	const rlim_t wanted = 8192;
+	const rlim_t wanted = 65536;
 	struct rlimit files;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) < 0 || files.rlim_cur >= wanted)

@@ -7,6 +7,8 @@
 #define TESTS_LIB_SUITE_H
 
 #include <check.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -17,6 +19,16 @@
 #else
 #define SUITE_STEP 1
 #endif
+
+#define SUITE_NEEDS_ROOT "it needs root and other users"
+
+/* Check can't skip a test, so the reason goes into the log. Returns `skipped`. */
+static inline bool suite_skips(bool skipped, const char *why)
+{
+	if (skipped)
+		fprintf(stderr, "skipped in %s: %s\n", tcase_name(), why);
+	return skipped;
+}
 
 static inline int suite_run(Suite *(*make_suite)(void))
 {

@@ -36,9 +36,10 @@
 #define RECEIVE_MAX ((size_t)64 << 10)
 #define BACKLOG	    ((size_t)64 << 10)
 /* Room for some 30 of the longest requests at a time, which are rare. A connection with less than SHORT unhandled
- * bytes is never refused; all such connections together need less than UNHANDLED_MAX. */
+ * bytes is never refused, nor one of root with less than SHORT_OF_ROOT. */
 #define UNHANDLED_MAX ((size_t)64 << 20)
-#define SHORT	      (BACKLOG + RECEIVE_MAX)
+#define SHORT	      (UNHANDLED_MAX / API_CONNECTIONS_MAX / 2)
+#define SHORT_OF_ROOT (BACKLOG + RECEIVE_MAX)
 #define SEND_MAX      (FRAME_HEADER + (size_t)FRAME_BODY_MAX + 2 * API_CONGESTED)
 /* Limits of one call of the pump. */
 #define FRAMES_MAX 10
@@ -341,6 +342,20 @@ static bool conn_is_allowed_here(const struct api_conn *conn, const struct envel
 	       api_hardware_is_possible_here(e->operation, e->path);
 }
 
+static bool envelope_asks_status(const struct envelope *e)
+{
+	static const char *const operations[] = {"show", "status", "working", NULL};
+
+	return e->kind == ENVELOPE_COLLECTIVE && text_is_among(e->operation, operations);
+}
+
+static void conn_refuse_spare(struct api_conn *conn)
+{
+	server_note_over_limit(conn->server, conn->peer.name);
+	conn->current->last = true;
+	api_request_error(conn->current, 503, API_TOO_MANY);
+}
+
 /* Takes the message. */
 static void conn_handle_message(struct api_conn *conn, json *message)
 {
@@ -359,6 +374,8 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 		request_new(conn, &e, TAKE(message));
 		if (conn->refusal)
 			api_request_error(conn->current, 503, conn->refusal);
+		else if (conn->peer.spare && !envelope_asks_status(&e))
+			conn_refuse_spare(conn);
 		else if (conn->peer.here && conn->peer.access != API_FULL)
 			api_request_error(conn->current, 403,
 				"collective on --here may only be used by root");
@@ -495,7 +512,8 @@ static void conn_on_readable(struct buf *received, void *arg)
 	conn_count_unhandled(conn);
 	if (rc < 0)
 		conn_refuse(conn, 400, "too much pipelined input");
-	else if (conn->server->unhandled > UNHANDLED_MAX && conn->in.len > SHORT)
+	else if (conn->server->unhandled > UNHANDLED_MAX &&
+		 conn->in.len > (conn->peer.access == API_FULL ? SHORT_OF_ROOT : SHORT))
 		conn_refuse(
 			conn, 500, "collectived is receiving too many long requests, try again");
 	stream_pause(conn->stream, true);
@@ -549,7 +567,7 @@ int conn_new(struct api_server *server, int fd, const struct api_peer *peer, con
 	conn->refusal = xstrdup_null(refusal);
 	conn->pump = loop_low_priority_new(server->loop, conn_on_pump, conn);
 	list_add_tail(&server->conns, &conn->link);
-	server->held[peer->access]++;
+	server_count(server, peer, 1);
 	server->counters.connections++;
 	conn_greet(conn);
 	return 0;
@@ -566,7 +584,7 @@ void conn_free(struct api_conn *conn)
 		audit_forbidden(conn->server, &conn->peer, NULL);
 	trail_close(conn);
 	list_del(&conn->link);
-	conn->server->held[conn->peer.access]--;
+	server_count(conn->server, &conn->peer, -1);
 	conn->server->counters.connections--;
 	login_cancel(conn->lookup);
 	free(conn->lookup_error);

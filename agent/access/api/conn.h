@@ -22,6 +22,8 @@ struct loop_defer;
 /* With more than this queued for a client, a handler that streams waits for `drained`. */
 #define API_CONGESTED ((size_t)256 << 10)
 
+#define API_TOO_MANY "collectived has too many connections, try again"
+
 struct api_server {
 	struct loop *loop;
 	struct net_listener *listener;
@@ -35,6 +37,7 @@ struct api_server {
 	gid_t group;
 	unsigned limit;
 	unsigned held[API_FULL + 1]; /* connections and abandoned requests, by access */
+	unsigned spares;	     /* those beyond the limit */
 	struct list conns;	     /* struct api_conn.link */
 	struct list arrivals;	     /* struct arrival.link: not greeted yet */
 	struct list abandoned;	     /* struct api_request.link: the client has gone */
@@ -91,6 +94,11 @@ struct api_request {
 	struct api_request_hooks hooks;
 	void *hooks_arg;
 };
+
+/* Counts a connection or an abandoned request towards the limits. change: 1 or -1. */
+void server_count(struct api_server *server, const struct api_peer *peer, int change);
+/* Counts and logs a refusal with API_TOO_MANY. */
+void server_note_over_limit(struct api_server *server, const char *who);
 
 /* Takes fd, and greets the peer. refusal: as in api_server_take(). */
 int conn_new(struct api_server *server, int fd, const struct api_peer *peer, const char *refusal,

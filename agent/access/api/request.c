@@ -31,7 +31,7 @@ void request_cancel(struct api_request *req)
 {
 	req->conn = NULL;
 	req->server->counters.cancelled++;
-	req->server->held[req->peer.access]++;
+	server_count(req->server, &req->peer, 1);
 	list_add_tail(&req->server->abandoned, &req->link);
 	if (req->hooks.cancelled)
 		req->hooks.cancelled(req->hooks_arg);
@@ -102,7 +102,7 @@ void api_request_done(struct api_request *req)
 	if (conn)
 		conn_request_ended(conn, req);
 	else if (req->server)
-		req->server->held[req->peer.access]--;
+		server_count(req->server, &req->peer, -1);
 	list_del(&req->link);
 	json_free(req->stale);
 	json_wipe(req->message);

@@ -2,8 +2,11 @@
  * The socket server: listens, decides what each peer may do, and owns the connections.
  *
  * Anybody may connect, so that a user without access gets a clear refusal. So that such users can't keep root out,
- * peers without access may hold at most an eighth of the connections, readers half, and so does each user with a role;
- * an eighth is reserved for root. A peer over the limit is told so and disconnected at once.
+ * peers without access may hold at most an eighth of the connections, readers half and each of them a quarter, and each
+ * user with a role half; an eighth is reserved for root. A peer over the limit is told so and disconnected at once.
+ *
+ * Root's own commands may fill all of them. The bridge therefore does not count, and root gets spare connections beyond
+ * the limit, which serve only the status.
  *
  * The greeting says whether the peer has access, so its role is looked up before.
  */
@@ -23,7 +26,7 @@
 #include "io/loop.h"
 #include "io/net.h"
 
-#define CONNECTIONS_DEFAULT 256
+#define SPARES_MAX 256
 /* As upstream's: anyone may connect, the credentials decide. */
 #define SOCKET_MODE 0666
 /* A client that was greeted sends its request within this time, and confetty crashes if that gets no answer. */
@@ -68,16 +71,32 @@ static enum api_access server_authorize(
 	return server->logins ? API_ROLE : API_NONE;
 }
 
-static unsigned server_count_of_user(const struct api_server *server, uid_t uid)
+void server_count(struct api_server *server, const struct api_peer *peer, int change)
 {
+	if (peer->spare)
+		server->spares += change;
+	else if (!peer->bridge)
+		server->held[peer->access] += change;
+}
+
+static bool peers_share_a_limit(const struct api_peer *a, const struct api_peer *b)
+{
+	return a->uid == b->uid && a->access == b->access;
+}
+
+static unsigned server_count_of_user(const struct api_server *server, const struct api_peer *peer)
+{
+	const struct api_request *req;
 	const struct arrival *arrival;
 	const struct api_conn *conn;
 	unsigned n = 0;
 
 	list_foreach (conn, &server->conns, link)
-		n += conn->peer.uid == uid;
+		n += peers_share_a_limit(&conn->peer, peer);
 	list_foreach (arrival, &server->arrivals, link)
-		n += arrival->peer.uid == uid;
+		n += peers_share_a_limit(&arrival->peer, peer);
+	list_foreach (req, &server->abandoned, link)
+		n += peers_share_a_limit(&req->peer, peer);
 	return n;
 }
 
@@ -87,6 +106,8 @@ static bool server_is_below_limit(const struct api_server *server, const struct 
 	unsigned all = 0;
 	unsigned limit = server->limit;
 
+	if (peer->bridge)
+		return true;
 	for (size_t i = 0; i < ARRAY_SIZE(server->held); i++)
 		all += server->held[i];
 	if (all >= limit)
@@ -94,7 +115,9 @@ static bool server_is_below_limit(const struct api_server *server, const struct 
 	if (access != API_FULL && all - server->held[API_FULL] >= limit - limit / 8)
 		return false;
 	if (access == API_ROLE)
-		return server_count_of_user(server, peer->uid) < MAX(limit / 2, 1);
+		return server_count_of_user(server, peer) < MAX(limit / 2, 1);
+	if (access == API_READ && server_count_of_user(server, peer) >= MAX(limit / 4, 1))
+		return false;
 	if (access == API_NONE)
 		limit /= 8;
 	else if (access == API_READ)
@@ -109,18 +132,16 @@ static void server_send_over_limit(int fd)
 	CLEANUP(json_freep) json *no = envelope_new_authpassed(false);
 	CLEANUP(buf_done) struct buf b = BUF_INIT(512);
 
-	json_set_str(no, "error", "collectived has too many connections, try again");
+	json_set_str(no, "error", API_TOO_MANY);
 	if (frame_put(&b, FRAME_TEXT, ENVELOPE_BANNER, strlen(ENVELOPE_BANNER)) == 0 &&
 		frame_put_json(&b, no) == 0)
 		(void)!send(fd, b.data, b.len, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-static void server_refuse(struct api_server *server, int fd, const char *who)
+void server_note_over_limit(struct api_server *server, const char *who)
 {
 	unsigned left_out;
 
-	server_send_over_limit(fd);
-	close(fd);
 	server->counters.refused++;
 	if (!log_limit_pass(&server->over_limit, loop_now(server->loop), &left_out))
 		return;
@@ -150,6 +171,7 @@ int api_server_identify(
 		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)credentials.uid);
 	*ret->origin = '\0';
 	ret->here = false;
+	ret->spare = false;
 	ret->bridge =
 		server->bridge_pid && credentials.pid && credentials.pid == *server->bridge_pid;
 	ret->login = (struct api_login){0};
@@ -161,25 +183,45 @@ struct logins *api_server_logins(const struct api_server *server)
 	return server->logins;
 }
 
+/* Spare connections that ask nothing must not use up the room, so the oldest of them gives way. */
+static bool server_make_spare_room(struct api_server *server)
+{
+	struct api_conn *conn;
+
+	if (server->spares < SPARES_MAX)
+		return true;
+	list_foreach (conn, &server->conns, link) {
+		if (conn->peer.spare && !conn->current) {
+			conn_free(conn);
+			return true;
+		}
+	}
+	return false;
+}
+
 static void server_admit(
 	struct api_server *server, int fd, const struct api_peer *peer, const char *refusal)
 {
+	struct api_peer admitted = *peer;
 	struct err err = {""};
 
-	if (!server_is_below_limit(server, peer)) {
-		server_refuse(server, fd, peer->name);
+	admitted.spare = !server_is_below_limit(server, peer);
+	if (admitted.spare && (peer->access != API_FULL || !server_make_spare_room(server))) {
+		server_send_over_limit(fd);
+		close(fd);
+		server_note_over_limit(server, peer->name);
 		return;
 	}
 	if (peer->access == API_NONE)
 		server->counters.refused++;
-	if (conn_new(server, fd, peer, refusal, &err) < 0)
+	if (conn_new(server, fd, &admitted, refusal, &err) < 0)
 		log_warning("api", "%s: %s", peer->name, err.text);
 }
 
 static void arrival_unlink(struct arrival *arrival)
 {
 	list_del(&arrival->link);
-	arrival->server->held[arrival->peer.access]--;
+	server_count(arrival->server, &arrival->peer, -1);
 }
 
 /* If the lookup has failed, the peer is greeted, because confluent's commands show only the error of a request. */
@@ -210,7 +252,7 @@ void api_server_take(
 		.server = server, .peer = *peer, .refusal = xstrdup_null(refusal), .fd = fd};
 	arrival->lookup = login_look_up(server->logins, &arrival->peer, arrival_on_login, arrival);
 	list_add_tail(&server->arrivals, &arrival->link);
-	server->held[peer->access]++;
+	server_count(server, peer, 1);
 }
 
 static void server_on_accept(int fd, const char *who, void *arg)
@@ -262,7 +304,7 @@ int api_server_new(struct api_server **ret, struct loop *loop, const struct api_
 	server->handlers = *handlers;
 	server->arg = arg;
 	server->authorize = options->authorize;
-	server->limit = options->connections ? options->connections : CONNECTIONS_DEFAULT;
+	server->limit = options->connections ? options->connections : API_CONNECTIONS_MAX;
 	api_server_set_read_group(server, options->read_group);
 	rc = api_server_listen(server, options->path, err);
 	if (rc < 0 && rc != -EBUSY)

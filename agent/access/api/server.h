@@ -38,8 +38,9 @@ struct api_request;
 /* What the credentials allow. API_ROLE: nothing, but the peer has a role, or that is still being looked up. */
 enum api_access { API_NONE, API_ROLE, API_READ, API_FULL };
 
-#define API_PEER_NAME_MAX 160
-#define API_USER_MAX	  255
+#define API_CONNECTIONS_MAX 4096
+#define API_PEER_NAME_MAX   160
+#define API_USER_MAX	    255
 
 /* What the latest lookup has found. */
 struct api_login {
@@ -60,6 +61,7 @@ struct api_peer {
 	struct api_login login;
 	bool bridge; /* it is the bridge of this server */
 	bool here;   /* it has come through the socket of `collective on --here` */
+	bool spare;  /* it is beyond the limit of connections */
 };
 
 struct api_handlers {
@@ -85,7 +87,7 @@ struct api_options {
 	const gid_t *read_group; /* NULL: none */
 	const pid_t *bridge_pid; /* must outlive the server; NULL or 0: there is no bridge */
 	struct logins *logins;	 /* must outlive the server; NULL: nobody has a role */
-	unsigned connections;	 /* limit; 0: 256. Other users than root get a part (server.c) */
+	unsigned connections; /* 0: API_CONNECTIONS_MAX. Others than root get a part (server.c) */
 	/* For tests: decides instead of the credentials what a peer may do. NULL: the credentials decide. */
 	enum api_access (*authorize)(int fd, const struct net_peer *peer, void *arg);
 };

@@ -27,8 +27,8 @@
 #include "wire/envelope.h"
 #include "wire/frame.h"
 
-/* Clients of other members at the same time; other users than root may have half of them. */
-#define CLIENTS_MAX 256
+/* Clients of other members at the same time; other users than root may have half of them, and each a quarter. */
+#define CLIENTS_MAX API_CONNECTIONS_MAX
 /* With more than this queued on one side, the other one is paused. */
 #define CONGESTED ((size_t)256 << 10)
 /* How long the client may take to read the last answer. */
@@ -283,12 +283,18 @@ static const struct link_stream_ops remote_ops = {
 
 /* ---- the client's side ---- */
 
-static bool proxies_have_room(const struct proxies *proxies, enum api_access access)
+static bool proxies_have_room(const struct proxies *proxies, const struct api_peer *peer)
 {
-	unsigned others = proxies->clients[API_READ] + proxies->clients[API_ROLE];
+	unsigned others = proxies->clients[API_READ] + proxies->clients[API_ROLE], own = 0;
+	const struct proxy *t;
 
-	return others + proxies->clients[API_FULL] < CLIENTS_MAX &&
-	       (access == API_FULL || others < CLIENTS_MAX / 2);
+	if (others + proxies->clients[API_FULL] >= CLIENTS_MAX)
+		return false;
+	if (peer->access == API_FULL)
+		return true;
+	list_foreach (t, &proxies->all, link)
+		own += t->client && t->peer.uid == peer->uid;
+	return others < CLIENTS_MAX / 2 && own < CLIENTS_MAX / 4;
 }
 
 static void proxy_open(struct proxy *t)
@@ -334,7 +340,7 @@ void proxies_connect(struct proxies *proxies, int fd, const char *member)
 		api_server_take(api, fd, &peer, NULL);
 	} else if (peer.access == API_NONE || text_eq(member, proxies->config.name)) {
 		api_server_take(api, fd, &peer, NULL);
-	} else if (!proxies_have_room(proxies, peer.access)) {
+	} else if (!proxies_have_room(proxies, &peer)) {
 		api_server_take(api, fd, &peer,
 			"too many connections to other members are open, try again");
 	} else {

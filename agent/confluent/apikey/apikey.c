@@ -60,7 +60,7 @@
 #define RESUME_AT_ONCE	 64
 /* Writes at a time. Requests that have waited leave the writer room to begin others at once; new ones never fill its queue. */
 #define WRITES_RESUMED (WRITER_PLANS_MAX * 3 / 4)
-#define WRITES_MAX     (WRITER_WAITING_MAX * 3 / 4)
+#define WRITES_MAX     (WRITER_PLANS_MAX * 6)
 
 enum conn_state {
 	CONN_TALKING,

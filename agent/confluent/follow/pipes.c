@@ -14,7 +14,7 @@
 #include "io/net.h"
 #include "io/stream.h"
 
-#define PIPES_MAX 1024
+#define PIPES_MAX 4096
 #define CHUNK	  ((size_t)64 << 10)
 #define GRACE	  (10 * USEC_PER_SEC)
 

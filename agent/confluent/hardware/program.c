@@ -5,7 +5,8 @@
  *
  * Frames that are sent before OPEN wait in `early`. The socket of a program that is starting is missing or refuses;
  * these are tried again, until PROGRAM_START after the program was first missed. So a program that is not running delays
- * the first requests only. A busy program answers EAGAIN, because its queue of connections is short.
+ * the first requests only. A busy program answers EAGAIN, because its queue of connections is short. Such
+ * connections wait in `queued`, and each greeting lets the next one try.
  */
 #include "config.h"
 #include "hardware/program.h"
@@ -40,6 +41,8 @@ struct program {
 	char *socket;
 	struct worker_pool *workers; /* connect as users */
 	struct list conns;	     /* without the probe */
+	struct list queued;	     /* struct program_conn.place */
+	usec_t greeted_at;	     /* the latest connection */
 	struct loop_timer *timer;
 	struct program_conn *probe; /* NULL: none is under way */
 	unsigned silent; /* periods since its last frame: the time alone would also count while
@@ -56,6 +59,7 @@ struct program {
 
 struct program_conn {
 	struct list link;
+	struct list place;
 	struct program *program;
 	struct program_client client;
 	struct program_ops ops;
@@ -80,7 +84,8 @@ struct program_conn {
 	bool freed; /* in that callback */
 };
 
-#define RETRY (50 * USEC_PER_MSEC)
+#define RETRY	     (50 * USEC_PER_MSEC)
+#define RETRY_QUEUED USEC_PER_SEC
 /* The longest frame, and room for others beside it. */
 #define QUEUE_MAX (2 * (FRAME_HEADER + (size_t)FRAME_BODY_MAX))
 
@@ -330,6 +335,7 @@ static void program_conn_on_timer(void *arg)
 	struct program_conn *c = arg;
 	struct err err = {""};
 
+	list_del(&c->place);
 	if (c->failed)
 		c->ops.closed(c->rc, c->why.text, c->arg);
 	else if (c->job)
@@ -352,6 +358,7 @@ static struct program_conn *program_conn_make(
 	c->since = loop_now(program->loop);
 	list_init(&c->early);
 	list_init(&c->link);
+	list_init(&c->place);
 	c->timer = loop_timer_new(program->loop, "hardware", program_conn_on_timer, c);
 	loop_timer_after(c->timer, 0);
 	return c;
@@ -421,6 +428,7 @@ struct program *program_new(struct loop *loop, const char *socket)
 	program->missed = USEC_NEVER;
 	err_set(&program->error, 0, "the program for hardware has not answered yet");
 	list_init(&program->conns);
+	list_init(&program->queued);
 	program->timer = loop_timer_new(loop, "hardware program", program_on_timer, program);
 	return program;
 }
@@ -444,6 +452,28 @@ static void program_conn_fail_to_open(struct program_conn *c, int rc, const char
 	if (c->state != OPEN)
 		program_set_error(c->program, why);
 	program_conn_fail(c, rc, why);
+}
+
+/* The program has taken a connection from its queue. */
+static void program_admit_next(struct program *program)
+{
+	struct program_conn *next = list_first(&program->queued, struct program_conn, place);
+
+	program->greeted_at = loop_now(program->loop);
+	if (!next)
+		return;
+	list_del(&next->place);
+	loop_timer_after(next->timer, 0);
+}
+
+/* Thousands of clients that all tried again at short intervals would keep the agent busy. Its own connections do not queue. */
+static void program_conn_retry(struct program_conn *c)
+{
+	struct list *queued = &c->program->queued;
+
+	loop_timer_after(c->timer, c->client.feeds || list_empty(queued) ? RETRY : RETRY_QUEUED);
+	if (!c->client.feeds)
+		list_add_tail(queued, &c->place);
 }
 
 /* ---- sending ---- */
@@ -597,6 +627,7 @@ static int program_conn_greeted(struct program_conn *c, const struct frame *fram
 		return rc;
 	c->state = OPEN;
 	c->program->seen = true;
+	program_admit_next(c->program);
 	stream_pause(c->stream, c->paused);
 	rc = program_conn_flush(c);
 	return rc < 0 ? err_set(err, rc, "the hardware program is not accepting requests") : 0;
@@ -700,8 +731,8 @@ static bool program_conn_refused(struct program_conn *c, int *ret_rc, struct err
 	const struct program_observer *observer = &program->observer;
 	bool has_folder = program_has_folder(program), set_up;
 
-	if (rc == -EAGAIN &&
-		now < usec_add(c->since, program->loading ? PROGRAM_LOAD : PROGRAM_SILENCE))
+	if (rc == -EAGAIN && now < usec_add(usec_max(c->since, program->greeted_at),
+					   program->loading ? PROGRAM_LOAD : PROGRAM_SILENCE))
 		return false;
 	if (rc == -EAGAIN)
 		err_set(err, rc, "the program for hardware takes no connections");
@@ -736,7 +767,7 @@ static void program_conn_connected(struct program_conn *c, int rc, struct err *e
 	struct program *program = c->program;
 
 	if (rc < 0 && !program_conn_refused(c, &rc, err)) {
-		loop_timer_after(c->timer, RETRY);
+		program_conn_retry(c);
 		return;
 	}
 	if (rc >= 0) {
@@ -770,6 +801,7 @@ void program_conn_free(struct program_conn *c)
 	if (!c)
 		return;
 	list_del(&c->link);
+	list_del(&c->place);
 	worker_forget(c->job);
 	loop_timer_free(c->timer);
 	loop_timer_free(c->hold);

@@ -36,6 +36,7 @@
 #include "io/loop.h"
 
 #define BACKLOG		 128
+#define UNIX_BACKLOG	 4096 /* Unlike TCP, a client that finds it full does not try again. */
 #define ACCEPTS_MAX	 10
 #define ACCEPT_PAUSE	 USEC_PER_SEC
 #define PAUSE_LOG_PERIOD (60 * USEC_PER_SEC)
@@ -482,7 +483,7 @@ static int unix_bind(
 	/* Nobody can connect before listen(). */
 	if ((group != (gid_t)-1 && lchown(temporary, (uid_t)-1, group) < 0) ||
 		unix_set_mode(temporary, mode) < 0 || lstat(temporary, &st) < 0 ||
-		listen(l->fd, BACKLOG) < 0 || rename(temporary, path) < 0) {
+		listen(l->fd, UNIX_BACKLOG) < 0 || rename(temporary, path) < 0) {
 		rc = err_errno(err, -errno, "cannot set up the socket %s", path);
 		unlink(temporary);
 		return rc;

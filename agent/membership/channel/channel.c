@@ -635,6 +635,7 @@ struct channel *channel_new(const struct channel_config *config)
 	channel->name = xstrdup(config->name);
 	channel->collective = xstrdup(config->collective);
 	channel->hello = json_new_object();
+	json_set_number(channel->hello, "streams", LINK_STREAMS_MAX);
 	json_set_str(channel->hello, "name", config->name);
 	json_set_str(channel->hello, "version", config->version);
 	json_set_str(channel->hello, "collective", config->collective);

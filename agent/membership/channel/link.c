@@ -22,6 +22,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/list.h"
@@ -30,7 +31,7 @@
 #include "io/loop.h"
 #include "io/stream.h"
 
-#define LINK_BUCKETS	 64
+#define LINK_BUCKETS	 256
 #define LINK_SUBJECT_MAX 4096 /* bytes of a subject or a hello */
 #define LINK_PIECE	 ((size_t)16 << 10)
 /* The most that a stream sends in a turn: its subject, a credit, a piece of data and the reason of its end. */
@@ -51,6 +52,7 @@ struct link {
 	struct link_stream
 		*current; /* its callback is being called; NULL once its user has let go of it */
 	unsigned count;	  /* of streams */
+	unsigned limit;	  /* of the streams that the other side takes */
 	uint32_t last;	  /* number of the newest one */
 	unsigned silent;  /* pings since something has arrived */
 	usec_t heard;	  /* when something has arrived */
@@ -90,6 +92,7 @@ struct link_stream {
 #define CONNECTION_QUEUE ((size_t)64 << 10) /* with more than this queued no stream gets a turn */
 #define PING_INTERVAL	 USEC_PER_SEC
 #define LEAVING_GRACE	 (2 * USEC_PER_SEC)
+#define TOO_MANY	 "%u requests to that member are already in progress"
 #define ENDED		 "the peer ended the connection"
 /* Streams that the other side has ended count until their users here have read them. */
 #define ACCEPTED_MAX (2 * LINK_STREAMS_MAX)
@@ -408,9 +411,8 @@ int link_open(struct link_stream **ret, struct link *link, const json *subject,
 
 	if (link->ended || link->last == UINT32_MAX)
 		return err_set(err, -ECONNRESET, "the connection was just closed");
-	if (link->count >= LINK_STREAMS_MAX)
-		return err_set(err, -ENOSPC, "%u requests to that member are already in progress",
-			link->count);
+	if (link->count >= link->limit)
+		return err_set(err, -ENOSPC, TOO_MANY, link->count);
 	if (json_print(subject, &text) < 0) {
 		buf_wipe(&text);
 		return err_set(err, -EMSGSIZE, "the request is too long");
@@ -613,6 +615,26 @@ static int link_parse(const struct message *m, json **ret, struct err *err)
 	return json_parse(m->body, m->len, ret, err);
 }
 
+/* Streams that were opened before the hello still wait for their first turn. Those beyond the limit are refused here,
+ * because the other side would end the whole connection. */
+static void link_take_limit(struct link *link, const json *hello)
+{
+	struct link_stream *s, *next;
+	char why[MESSAGE_REASON_MAX];
+	struct message end = {.kind = MESSAGE_END, .body = why};
+	int64_t limit;
+	unsigned n = 0;
+
+	if (json_i64(hello, "streams", &limit, NULL) < 0 || limit < LINK_STREAMS_DEFAULT)
+		limit = LINK_STREAMS_DEFAULT;
+	link->limit = (unsigned)MIN(limit, LINK_STREAMS_MAX);
+	end.len = (size_t)snprintf(why, sizeof(why), TOO_MANY, link->limit);
+	list_foreach_safe (s, next, &link->turns, turn) {
+		if (++n > link->limit)
+			link_stream_on_end(s, &end);
+	}
+}
+
 static int link_on_hello(struct link *link, const struct message *m, struct err *err)
 {
 	CLEANUP(json_freep) json *hello = NULL;
@@ -621,6 +643,8 @@ static int link_on_hello(struct link *link, const struct message *m, struct err 
 	if (rc == 0)
 		rc = link->ops.hello(hello, err, link->arg);
 	link->greeted = rc == 0;
+	if (link->greeted)
+		link_take_limit(link, hello);
 	return rc;
 }
 
@@ -776,6 +800,7 @@ struct link *link_new(struct loop *loop, const struct link_ops *ops, void *arg)
 	struct link *link = xcalloc(1, sizeof(*link));
 
 	link->loop = loop;
+	link->limit = LINK_STREAMS_MAX;
 	link->ops = *ops;
 	link->arg = arg;
 	for (size_t i = 0; i < LINK_BUCKETS; i++)

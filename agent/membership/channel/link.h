@@ -24,10 +24,11 @@
 #include "base/usec.h"
 #include "wire/json.h"
 
-#define LINK_WINDOW	  ((size_t)64 << 10) /* bytes of a stream that may be under way or unread */
-#define LINK_STREAM_QUEUE ((size_t)1 << 20)
-#define LINK_STREAMS_MAX  1024
-#define LINK_SILENCE	  (5 * USEC_PER_SEC)
+#define LINK_WINDOW	     ((size_t)64 << 10) /* bytes of a stream that may be under way or unread */
+#define LINK_STREAM_QUEUE    ((size_t)1 << 20)
+#define LINK_STREAMS_MAX     10240 /* two for each client of the socket, and the agent's own */
+#define LINK_STREAMS_DEFAULT 1024  /* to a member whose hello has no "streams" */
+#define LINK_SILENCE	     (5 * USEC_PER_SEC)
 
 /* Part of the refusal of a stream for an unknown service, in all releases. A refusal is passed on only as text. */
 #define LINK_NO_SERVICE "has no service"

@@ -59,7 +59,7 @@ struct writer;
 struct writer_job;
 
 #define WRITER_PLANS_MAX   128	/* under way; further ones wait in the order of their submission */
-#define WRITER_WAITING_MAX 1024 /* plans; further ones are refused */
+#define WRITER_WAITING_MAX 5120 /* plans; further ones are refused */
 #define WRITER_SLOTS	   8	/* transactions under way */
 #define WRITER_PLAN_SLOTS                                                                          \
 	3 /* of these, for one plan, so that the others need not wait long at etcd */

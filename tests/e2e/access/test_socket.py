@@ -13,7 +13,7 @@ import pytest
 from harness.agent import AGENT
 from harness.paths import E2E
 from harness.wait import wait_until
-from harness.wire import JSON, TEXT, Session
+from harness.wire import JSON, TEXT, Session, crowd
 
 
 @pytest.mark.smoke
@@ -137,19 +137,16 @@ def test_a_reader_that_never_reads_does_not_make_the_agent_grow(trio):
         assert trio[2].raw_show()["quorum"]
 
 
-def test_three_hundred_connections_do_not_shut_others_out_for_good(trio):
-    crowd = []
-    for _ in range(300):
-        sock = socket.socket(socket.AF_UNIX)
-        sock.settimeout(1)
-        try:
-            sock.connect(trio[2].socket)
-            crowd.append(sock)
-        except OSError:
-            break
-    for sock in crowd:
-        sock.close()
-    wait_until(lambda: trio[2].raw_show()["quorum"], 5, "the agent to answer again")
+@pytest.mark.takes(10)
+def test_the_status_gets_in_when_commands_have_all_connections(trio):
+    member = trio[2]
+    with crowd(member.socket, 4096) as served, crowd(member.socket, 300):
+        for session in served:
+            session.send({"operation": "retrieve", "path": "/version"})
+        assert all("version" in session.answer()[0] for session in served)
+        assert "too many connections" in member.on_nodes("nodelist").err
+        assert member.collective("status").out.startswith("Collective ")
+    wait_until(lambda: member.on_nodes("nodelist").rc == 0, 30, "the agent to serve commands again")
 
 
 AS_NOBODY = """

@@ -12,7 +12,7 @@ from harness.conversations import COMMANDS
 from harness.hardware import managed, states, with_programs
 from harness.hosting import External
 from harness.wait import wait_until
-from harness.wire import TEXT, Closed
+from harness.wire import TEXT, Closed, crowd
 
 LARGE = 3 << 20
 
@@ -46,6 +46,14 @@ def test_a_change_is_carried_out_by_the_manager_and_logged_there(servers):
     line = "update /noderange/n1-n2/power/state (state=off), asked by root (uid 0 pid "
     servers[2].process.wait_for_line(line, 5)
     assert "power/state" not in servers[0].text + servers[1].text
+
+
+def test_more_than_a_thousand_commands_reach_one_manager(servers):
+    with crowd(servers[2].socket, 1200) as sessions:
+        for session in sessions:
+            session.send({"operation": "retrieve", "path": "/noderange/n1/power/state"})
+        for session in sessions:
+            assert "state" in states(session.answer())["n1"]
 
 
 @pytest.mark.smoke

@@ -3,7 +3,9 @@
 A frame is four bytes, big endian: type in bits 30..24 (0 text, 1 JSON, 2 descriptor), length below."""
 
 import array
+import contextlib
 import json
+import resource
 import socket
 import struct
 
@@ -91,3 +93,13 @@ class Session:
 
     def __exit__(self, *_):
         self.close()
+
+
+@contextlib.contextmanager
+def crowd(path, count, timeout=60):
+    """That many sessions, which are all greeted."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    with contextlib.ExitStack() as stack:
+        sessions = [stack.enter_context(Session(path, timeout)) for _ in range(count)]
+        assert all(session.passed for session in sessions)
+        yield sessions

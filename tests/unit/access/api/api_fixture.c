@@ -146,3 +146,12 @@ bool api_was_cancelled(void *arg UNUSED)
 {
 	return api.cancelled > 0;
 }
+
+void client_expect_spare(struct client *c)
+{
+	client_expect_greeting(c, true);
+	client_send(c, GET("/version"));
+	client_expect(c, ERROR("503", "collectived has too many connections, try again"));
+	client_expect(c, DONE);
+	client_expect_closed(c);
+}

@@ -50,5 +50,7 @@ void api_stop_with_client(struct client *c);
 /* For loop_until(). */
 bool api_has_pending(void *arg);
 bool api_was_cancelled(void *arg);
+/* It is root, and has connected beyond the limit. */
+void client_expect_spare(struct client *c);
 
 #endif

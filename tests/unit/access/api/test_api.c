@@ -319,14 +319,13 @@ START_TEST(an_abandoned_request_counts_as_a_connection_until_it_ends)
 	client_close(&c);
 	loop_until(api.loop, nobody_is_there, NULL, "the end");
 	client_connect(&c, api.loop, api.path);
-	client_expect(&c, ENVELOPE_BANNER);
-	client_expect(&c, "{\"authpassed\":0,\"error\":\"collectived has too many connections, try "
-			  "again\"}");
-	client_expect_closed(&c);
+	client_expect_spare(&c);
 	client_close(&c);
 	api_request_done(TAKE(api.pending));
 	client_connect(&c, api.loop, api.path);
 	client_expect_greeting(&c, true);
+	client_send(&c, GET("/version"));
+	client_expect(&c, OUR_VERSION);
 	api_stop_with_client(&c);
 }
 END_TEST

@@ -356,7 +356,7 @@ START_TEST(peers_with_less_access_cannot_keep_root_out)
 	expect_over_limit(&extra);
 	client_close(&extra);
 	api.access = API_READ;
-	while (n < 5) {
+	while (n < 3) {
 		client_connect(&c[n], api.loop, api.path);
 		client_expect_greeting(&c[n++], true);
 	}
@@ -369,14 +369,37 @@ START_TEST(peers_with_less_access_cannot_keep_root_out)
 		client_expect_greeting(&c[n++], true);
 	}
 	client_connect(&extra, api.loop, api.path);
-	expect_over_limit(&extra);
+	client_expect_spare(&extra);
 	client_close(&extra);
 	client_close(&c[--n]);
 	loop_turns(api.loop, 5);
 	client_connect(&c[n], api.loop, api.path);
-	client_expect_greeting(&c[n++], true);
+	client_expect_greeting(&c[n], true);
+	client_send(&c[n], GET("/version"));
+	client_expect(&c[n++], OUR_VERSION);
 	while (n > 0)
 		client_close(&c[--n]);
+	api_stop();
+}
+END_TEST
+
+START_TEST(the_bridge_is_served_at_the_limit)
+{
+	static pid_t bridge;
+	const struct api_options options = {
+		.authorize = api_authorize, .connections = 1, .bridge_pid = &bridge};
+	struct client c[3];
+
+	api_start(&options, NULL);
+	for (size_t i = 0; i < ARRAY_SIZE(c); i++) {
+		bridge = i == 1 ? 0 : getpid();
+		client_connect(&c[i], api.loop, api.path);
+		client_expect_greeting(&c[i], true);
+		client_send(&c[i], GET("/version"));
+		client_expect(&c[i], OUR_VERSION);
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(c); i++)
+		client_close(&c[i]);
 	api_stop();
 }
 END_TEST
@@ -431,7 +454,7 @@ START_TEST(the_credentials_of_a_peer_decide_its_access)
 	int status = -1;
 	pid_t pid;
 
-	if (geteuid() != 0)
+	if (suite_skips(geteuid() != 0, SUITE_NEEDS_ROOT))
 		return;
 	api_start(&options, NULL);
 	ck_assert_int_eq(chown(api.folder, 0, 0), 0);
@@ -480,6 +503,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_text_frame_is_a_bad_request);
 	tcase_add_test(t, a_descriptor_in_a_message_is_closed);
 	tcase_add_test(t, peers_with_less_access_cannot_keep_root_out);
+	tcase_add_test(t, the_bridge_is_served_at_the_limit);
 	tcase_add_loop_test(t, the_credentials_of_a_peer_decide_its_access, 0, ARRAY_SIZE(peers));
 	tcase_add_test(t, a_second_server_on_one_path_is_refused);
 	suite_add_tcase(s, t);

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -353,20 +354,25 @@ START_TEST(a_loss_is_told_only_where_it_can_be_understood)
 }
 END_TEST
 
+#define SHARE (API_CONNECTIONS_MAX / 4)
+
 START_TEST(readers_leave_room_for_root)
 {
-	static struct client clients[129];
+	static struct client clients[SHARE + 1];
+	const struct rlimit files = {5 * SHARE, 5 * SHARE};
 	struct client c;
 
+	if (suite_skips(setrlimit(RLIMIT_NOFILE, &files) < 0, "it needs 5,120 descriptors"))
+		return;
 	start(API_READ);
 	for (size_t i = 0; i < ARRAY_SIZE(clients); i++)
 		client_start(&clients[i], "mgt2");
-	client_expect_greeting(&clients[127], true);
-	client_send(&clients[127], GET("/version"));
-	client_expect(&clients[127], OUR_VERSION);
-	client_expect_greeting(&clients[128], true);
-	client_send(&clients[128], GET("/version"));
-	client_expect(&clients[128],
+	client_expect_greeting(&clients[SHARE - 1], true);
+	client_send(&clients[SHARE - 1], GET("/version"));
+	client_expect(&clients[SHARE - 1], OUR_VERSION);
+	client_expect_greeting(&clients[SHARE], true);
+	client_send(&clients[SHARE], GET("/version"));
+	client_expect(&clients[SHARE],
 		ERROR("503", "too many connections to other members are open, try again"));
 	api.access = API_FULL;
 	client_start(&c, "mgt2");

@@ -154,6 +154,8 @@ static void on_ready(void *arg)
 	CLEANUP(json_freep) json *hello = json_new_object();
 
 	json_set_str(hello, "name", end == &client ? "client" : "server");
+	if (!end->before_0_7)
+		json_set_number(hello, "streams", LINK_STREAMS_MAX);
 	link_connect(end->link, TAKE(end->early), hello);
 }
 

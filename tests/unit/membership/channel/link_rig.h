@@ -11,12 +11,13 @@
 #include "channel/link.h"
 #include "channel/message.h"
 
-#define TALKS_MAX 2100
+#define TALKS_MAX (2 * LINK_STREAMS_MAX + 1)
 
 struct end {
 	struct link *link; /* NULL: freed, or `raw` is used */
 	struct stream *early;
-	bool opens; /* it has connected, so the other end serves */
+	bool opens;	 /* it has connected, so the other end serves */
+	bool before_0_7; /* its hello has no "streams" */
 	const char *refuse_hello;
 	int closed, rc;
 	struct err why;

@@ -297,7 +297,7 @@ START_TEST(the_number_of_streams_is_limited)
 	for (unsigned i = 0; i < LINK_STREAMS_MAX; i++)
 		talk_open(&crowd[i], SUBJECT);
 	ck_assert_int_eq(link_open(&refused, client.link, subject, &none, NULL, &err), -ENOSPC);
-	ck_assert_str_eq(err.text, "1024 requests to that member are already in progress");
+	ck_assert_str_eq(err.text, "10240 requests to that member are already in progress");
 	rig_run_until(all_are_served);
 	/* the place is free when the other side knows */
 	talk_free(&crowd[500]);
@@ -305,6 +305,19 @@ START_TEST(the_number_of_streams_is_limited)
 	rig_run_for(USEC_PER_SEC);
 	talk_open(&crowd[500], SUBJECT);
 	rig_run_until(one_more_is_served);
+}
+END_TEST
+
+START_TEST(an_earlier_release_gets_no_more_streams_than_it_takes)
+{
+	server.before_0_7 = true;
+	for (unsigned i = 0; i < 3 * LINK_STREAMS_DEFAULT; i++)
+		talk_open(&crowd[i], SUBJECT);
+	rig_run_for(USEC_PER_SEC);
+	ck_assert_uint_eq(served_count, LINK_STREAMS_DEFAULT);
+	ck_assert(!client.closed && !crowd[LINK_STREAMS_DEFAULT - 1].closed);
+	ck_assert_str_eq(crowd[LINK_STREAMS_DEFAULT].why.text,
+		"1024 requests to that member are already in progress");
 }
 END_TEST
 
@@ -389,6 +402,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, streams_end_with_the_connection);
 	tcase_add_loop_test(t, a_refused_hello_reaches_the_other_side, 0, 2);
 	tcase_add_test(t, the_number_of_streams_is_limited);
+	tcase_add_test(t, an_earlier_release_gets_no_more_streams_than_it_takes);
 	tcase_add_loop_test(t, anything_may_be_freed_in_any_callback, 0, 2 * RIG_EVENTS * VICTIMS);
 	suite_add_tcase(s, t);
 	return s;
