@@ -46,9 +46,14 @@ static void reach_finish(struct cluster_reach *r, const char *why)
 static void reach_fail(struct cluster_reach *r, const char *from, const char *to, int port, int rc,
 	const char *why)
 {
+	const bool here = text_eq(to, r->config.name);
+	CLEANUP(freep) char *voter = NULL;
 	struct err text;
+	int voters_port;
 
-	reach_report(r->config.conf, from, to, text_eq(to, r->config.name), port, rc, why,
+	(void)!text_host_port(
+		text_after(r->members.at[r->next].peer, "https://"), &voter, &voters_port);
+	reach_report(r->config.conf, from, here ? voter : r->address, to, here, port, rc, why,
 		sizeof(((struct etcd_host_record *)NULL)->unable), &text);
 	reach_finish(r, text.text);
 }

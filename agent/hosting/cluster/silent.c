@@ -82,7 +82,8 @@ static void silent_judge(struct cluster_silent *s)
 	for (size_t i = 0; i < s->n; i++)
 		there += s->voters[i].answers;
 	if (there >= needed) {
-		silent_set_text(s, "The built-in etcd is starting on the voters");
+		silent_set_text(s, "Enough voters answer, but their etcds have no leader: if that "
+				   "lasts, see journalctl -u collectived-etcd on them");
 		return;
 	}
 	remedy = silent_remedy(s, s->n - there, needed - there);

@@ -157,12 +157,13 @@ static void migrator_on_reach(int rc, int connect_rc, const char *why, void *arg
 	struct fanout_question *q = arg;
 	const struct migrator *m = q->arg;
 	const struct runtime *rt = m->env->rt;
+	const struct roster_member *from = roster_find(member_roster(m->env->member), q->member);
 	const int port = rt->conf->etcd.client_port;
 	struct err err = {""};
 
 	if (rc == -EREMOTEIO)
-		reach_report(rt->conf, q->member, rt->identity->name, true, port, connect_rc, why,
-			ERR_TEXT_MAX, &err);
+		reach_report(rt->conf, q->member, from ? from->address : NULL, rt->identity->name,
+			true, port, connect_rc, why, ERR_TEXT_MAX, &err);
 	else if (rc < 0)
 		err_set(&err, rc,
 			"cannot ask %s whether it can reach the required port %d/tcp on %s: %s",

@@ -55,7 +55,6 @@ struct enroll_client {
 	void *arg;
 	enum client_state state;
 	char *server; /* as typed */
-	char *remedy; /* NULL: none */
 	usec_t timeout;
 	struct token_psk psk;
 	const struct privkey *key;
@@ -83,7 +82,6 @@ void enroll_client_free(struct enroll_client *client)
 	enroll_request_done(&client->fields);
 	buf_done(&client->request);
 	free(client->server);
-	free(client->remedy);
 	free(client);
 }
 
@@ -185,8 +183,7 @@ static void client_take_refusal(struct enroll_client *c, const struct enroll_ans
 		return;
 	case ENROLL_PORTS:
 		c->ports = true;
-		client_fail(c, -EPERM, "%s%s%s", answer->text,
-			c->remedy ? "; on this server: " : "", c->remedy ? c->remedy : "");
+		client_fail(c, -EPERM, "%s", answer->text);
 		return;
 	default:
 		client_fail(c, -EPERM, "%s refused: %s", c->server, answer->text);
@@ -411,7 +408,6 @@ int enroll_client_new(struct enroll_client **ret, struct loop *loop,
 	c->key = options->key;
 	c->connected = options->connected;
 	c->timeout = options->timeout ? options->timeout : TIMEOUT;
-	c->remedy = xstrdup_null(options->remedy);
 	c->server = xstrdup(text_printable(options->server, strlen(options->server), shown));
 	buf_init(&c->request, ENROLL_REQUEST_MAX + FRAME_HEADER);
 	rc = client_prepare(c, options, err);

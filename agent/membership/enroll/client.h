@@ -38,7 +38,6 @@ struct enroll_client_options {
 	/* Called with the connection before the request is made. Returns an address to be put before the others, or NULL.
 	 * May be NULL. */
 	const char *(*connected)(int fd, void *arg);
-	const char *remedy; /* how to open the ports of this server; added to an error about them */
 };
 
 /* The texts are valid during the callback only. */

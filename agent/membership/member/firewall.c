@@ -1,6 +1,7 @@
 #include "config.h"
 #include "member/firewall.h"
 
+#include <arpa/inet.h>
 #include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,26 +12,64 @@
 #include "base/text.h"
 #include "conf/conf.h"
 
+/* No command comes near it. */
 #define COMMAND_MAX 4096
-/* nft prints the rule only if it was accepted, in the form that the file for the next boot needs. */
-#define NFT_INSERT "nft --echo insert rule inet filter input tcp dport { "
-
+#define NFT_RULE    "insert rule inet filter input "
+#define RICH_RULE   " --add-rich-rule='rule family=%s source address=%s "
 /* Those of etc/firewalld.xml. */
-static const int service_ports[] = {13001, 13002, 13003};
+#define SERVICE_PORTS "13002,13003"
+
+struct opening {
+	int public_port; /* 0: none */
+	const char *member;
+	bool ipv6;
+	const char *ports; /* for that member, separated by commas */
+};
+
+static void write_firewalld(const struct opening *o, struct buf *b)
+{
+	const char *family = o->ipv6 ? "ipv6" : "ipv4";
+
+	(void)!buf_str(b, "firewall-cmd --permanent");
+	if (o->public_port)
+		(void)!buf_printf(
+			b, " --add-port=%d/tcp && firewall-cmd --permanent", o->public_port);
+	if (text_eq(o->ports, SERVICE_PORTS))
+		(void)!buf_printf(
+			b, RICH_RULE "service name=collective accept'", family, o->member);
+	else
+		(void)!buf_printf(b, RICH_RULE "port port='{%s}' protocol=tcp accept'", family,
+			o->member, o->ports);
+}
+
+static void write_ufw(const struct opening *o, struct buf *b)
+{
+	if (o->public_port)
+		(void)!buf_printf(b, "ufw allow %d/tcp && ", o->public_port);
+	(void)!buf_printf(b, "ufw allow proto tcp from %s to any port %s", o->member, o->ports);
+}
+
+/* nft prints the rules only if they were accepted, in the form that the file for the next boot needs. */
+static void write_nftables(const struct opening *o, struct buf *b)
+{
+	(void)!buf_str(b, "nft --echo '");
+	if (o->public_port)
+		(void)!buf_printf(b, NFT_RULE "tcp dport %d accept; ", o->public_port);
+	(void)!buf_printf(b, NFT_RULE "%s saddr %s tcp dport {%s} accept'", o->ipv6 ? "ip6" : "ip",
+		o->member, o->ports);
+}
 
 /* The first that is installed manages the firewall; nftables is there on every system. */
 static const struct {
 	const char *name, *file;
-	const char *begin, *before, *after, *between, *end;
-	const char *service; /* the whole command, for the default ports */
+	void (*write)(const struct opening *o, struct buf *b);
+	const char *end;
 } firewalls[] = {
-	{"firewalld", "/usr/bin/firewall-cmd", "firewall-cmd --permanent", " --add-port=", "/tcp",
-		"", " && firewall-cmd --reload",
-		"firewall-cmd --permanent --add-service=collective && firewall-cmd --reload"},
-	{"ufw", "/usr/sbin/ufw", "ufw allow ", "", "", ",", "/tcp"},
-	{"nftables-sysconfig", "/etc/sysconfig/nftables.conf", NFT_INSERT, "", "", ", ",
-		" } accept >> /etc/sysconfig/nftables.conf"},
-	{"nftables", NULL, NFT_INSERT, "", "", ", ", " } accept >> /etc/nftables.conf"},
+	{"firewalld", "/usr/bin/firewall-cmd", write_firewalld, " && firewall-cmd --reload"},
+	{"ufw", "/usr/sbin/ufw", write_ufw, ""},
+	{"nftables-sysconfig", "/etc/sysconfig/nftables.conf", write_nftables,
+		" >> /etc/sysconfig/nftables.conf"},
+	{"nftables", NULL, write_nftables, " >> /etc/nftables.conf"},
 };
 
 const char *firewall_name(void)
@@ -42,25 +81,27 @@ const char *firewall_name(void)
 	return firewalls[i].name;
 }
 
-char *firewall_command(const char *name, const struct conf *conf, int member_port, int port)
+char *firewall_command(
+	const char *name, const struct conf *conf, int member_port, int port, const char *member)
 {
-	const int ports[] = {member_port, conf->etcd.client_port, conf->etcd.peer_port, port};
-	bool other = port && port != ports[0] && port != ports[1] && port != ports[2];
-	size_t n = ARRAY_SIZE(ports) - !other;
-	CLEANUP(buf_done) struct buf b = BUF_INIT(COMMAND_MAX);
+	const int client = conf->etcd.client_port, peer = conf->etcd.peer_port;
+	const bool other = port && port != member_port && port != client && port != peer;
+	CLEANUP(freep)
+	char *ports = other ? xasprintf("%d,%d,%d", client, peer, port)
+			    : xasprintf("%d,%d", client, peer);
+	struct opening opening = {
+		.public_port = member_port, .member = "MEMBER_ADDRESS", .ports = ports};
+	struct buf b = BUF_INIT(COMMAND_MAX);
+	struct in6_addr parsed;
 	size_t i = 0;
-	int rc;
 
+	/* Root pastes the command, and the address may have come from another server. */
+	opening.ipv6 = member && inet_pton(AF_INET6, member, &parsed) == 1;
+	if (opening.ipv6 || (member && inet_pton(AF_INET, member, &parsed) == 1))
+		opening.member = member;
 	while (firewalls[i].file && !text_eq(firewalls[i].name, name))
 		i++;
-	if (firewalls[i].service && !other &&
-		memcmp(ports, service_ports, sizeof(service_ports)) == 0)
-		return xstrdup(firewalls[i].service);
-	rc = buf_str(&b, firewalls[i].begin);
-	for (size_t first = !member_port, k = first; k < n && rc == 0; k++)
-		rc = buf_printf(&b, "%s%s%d%s", k > first ? firewalls[i].between : "",
-			firewalls[i].before, ports[k], firewalls[i].after);
-	if (rc == 0)
-		rc = buf_str(&b, firewalls[i].end);
-	return xstrdup(rc == 0 ? buf_cstr(&b) : "");
+	firewalls[i].write(&opening, &b);
+	(void)!buf_str(&b, firewalls[i].end);
+	return buf_take(&b);
 }

@@ -249,8 +249,8 @@ static int joiner_judge(struct joiner *j, const struct etcd_reply *reply, struct
 static void joiner_explain_etcd(const struct joiner *j, const char *why, int rc, struct err *err)
 {
 	CLEANUP(freep)
-	char *remedy = firewall_command(
-		j->inviters_firewall, j->config.rt->conf, reach_inviter_port(j->server), 0);
+	char *remedy = firewall_command(j->inviters_firewall, j->config.rt->conf,
+		reach_inviter_port(j->server), 0, j->source);
 	bool own = j->bundle->own_etcd;
 
 	err_set(err, rc, "etcd can't be reached from here: %s%s%s", why,
@@ -351,8 +351,8 @@ static void joiner_on_reached(int rc, const char *why, const char *host, int por
 {
 	struct joiner *j = arg;
 	CLEANUP(freep)
-	char *command = firewall_command(
-		j->inviters_firewall, j->config.rt->conf, reach_inviter_port(j->server), port);
+	char *command = firewall_command(j->inviters_firewall, j->config.rt->conf,
+		reach_inviter_port(j->server), port, j->source);
 	struct err cause = {""}, err = {""};
 	bool firewall = false, inviter = text_eq(host, j->target);
 	const char *there =
@@ -431,6 +431,16 @@ static void joiner_on_enrolled(const struct enroll_result *result, void *arg)
 	}
 	if (result->ports && j->config.rt->identity->bundle && joiner_probe_again(j))
 		return;
+	if (rc < 0 && result->ports) {
+		const struct conf *conf = j->config.rt->conf;
+		CLEANUP(freep)
+		char *command =
+			firewall_command(firewall_name(), conf, conf->member.port, 0, j->target);
+
+		err_set(&err, rc, "%s; on this server: %s", result->why, command);
+		joiner_finish(j, rc, err.text);
+		return;
+	}
 	if (rc < 0 && result->unreached) {
 		reach_report_inviter(j->config.rt->conf, j->server, rc, result->why, &err);
 		joiner_finish(j, rc, err.text);
@@ -509,7 +519,6 @@ static const char *joiner_on_connected(int fd, void *arg)
 static int joiner_start_client(struct joiner *j, struct err *err)
 {
 	const struct conf *conf = j->config.rt->conf;
-	CLEANUP(freep) char *remedy = firewall_command(firewall_name(), conf, conf->member.port, 0);
 	CLEANUP(freep) char *what = xasprintf("an answer from %s", j->server);
 	struct enroll_etcd etcd = {.client_port = conf->etcd.client_port,
 		.peer_port = conf->etcd.peer_port,
@@ -527,7 +536,6 @@ static int joiner_start_client(struct joiner *j, struct err *err)
 		.address_count = j->addresses.n,
 		.port = conf->member.port,
 		.etcd = conf_own_etcd(conf) ? &etcd : NULL,
-		.remedy = remedy,
 	};
 
 	snprintf(etcd.version, sizeof(etcd.version), "%s", j->config.etcd_version);

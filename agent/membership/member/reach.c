@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "enroll/server.h"
+#include "identity/address.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "member/firewall.h"
@@ -213,8 +214,8 @@ bool reach_explain_etcd(
 	return closed;
 }
 
-void reach_report(const struct conf *conf, const char *from, const char *to, bool here, int port,
-	int rc, const char *why, size_t max, struct err *ret)
+void reach_report(const struct conf *conf, const char *from, const char *source, const char *to,
+	bool here, int port, int rc, const char *why, size_t max, struct err *ret)
 {
 	CLEANUP(freep) char *command = NULL;
 	const char *example = here ? "" : ", for example";
@@ -230,7 +231,7 @@ void reach_report(const struct conf *conf, const char *from, const char *to, boo
 		err_set(ret, rc, "%s (%s): %s", head, why, cause.text);
 		return;
 	}
-	command = firewall_command(firewall_name(), conf, here ? conf->member.port : 0, port);
+	command = firewall_command(firewall_name(), conf, 0, port, source);
 	/* a command that is cut would do something else */
 	err_set(ret, rc, "%s (%s): %s; on %s%s: %s", head, why, cause.text, to, example, command);
 	if (strlen(ret->text) >= max)
@@ -248,13 +249,25 @@ int reach_inviter_port(const char *server)
 	return port;
 }
 
+/* Returns this server's address on the way to that one. For a name it is a guess. */
+static char *reach_source(const struct conf *conf, const char *server)
+{
+	CLEANUP(freep) char *url = xasprintf("https://%s", server);
+	CLEANUP(address_list_done) struct address_list own = {0};
+	const char *endpoint = url;
+
+	address_list_init(&own, conf->member.address, &endpoint, 1);
+	return xstrdup(own.at[0]);
+}
+
 void reach_report_inviter(
 	const struct conf *conf, const char *server, int rc, const char *why, struct err *ret)
 {
 	/* the firewall that causes these errors by default */
 	const char *name = rc == -EHOSTUNREACH || rc == -EACCES ? "firewalld" : firewall_name();
 	int port = reach_inviter_port(server);
-	CLEANUP(freep) char *command = firewall_command(name, conf, port, 0);
+	CLEANUP(freep) char *source = reach_source(conf, server);
+	CLEANUP(freep) char *command = firewall_command(name, conf, port, 0, source);
 	struct err cause;
 
 	if (!reach_explain(rc, false, name, "this server", &cause)) {

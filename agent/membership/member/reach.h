@@ -44,10 +44,10 @@ bool reach_explain(int rc, bool there, const char *firewall, const char *from, s
 bool reach_explain_etcd(
 	int rc, const char *host, bool inviter, const char *firewall, struct err *ret);
 /* Sets ret to a complete error for a port of the running member `to`, in fewer than max bytes if that is possible.
- * rc, why: the error of net_connect_new() on `from`; with rc 0 no cause is named. here: `to` is this server; of
- * another one the firewall is unknown, and its member.port is open. */
-void reach_report(const struct conf *conf, const char *from, const char *to, bool here, int port,
-	int rc, const char *why, size_t max, struct err *ret);
+ * rc, why: the error of net_connect_new() on `from`; with rc 0 no cause is named. source: the address of `from`.
+ * here: `to` is this server; of another one the firewall is unknown. */
+void reach_report(const struct conf *conf, const char *from, const char *source, const char *to,
+	bool here, int port, int rc, const char *why, size_t max, struct err *ret);
 
 /* The same for the server of `collective join`, to which no connection was made. Nothing is known of it, so the command
  * is an example, with the ports of this server's etcd. */

@@ -114,7 +114,7 @@ static void target_end(struct target *t, const char *error)
 	err_set(&t->error, 0, "%s", error);
 	free(t->command);
 	t->command = firewall_command(firewall_name(), t->all->rt->conf,
-		t == &t->all->targets[PORT_ETCD] ? 0 : t->port, t->port);
+		t == &t->all->targets[PORT_ETCD] ? 0 : t->port, t->port, t->all->rt->address);
 }
 
 static void target_set(struct target *t, const char *member, int port)

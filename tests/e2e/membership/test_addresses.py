@@ -16,7 +16,7 @@ from harness.own import table
 from harness.ports import free_port
 from harness.wait import wait_until
 
-RULE = "accept >> /etc/nftables.conf"
+RULE = "tcp dport {13002,13003} accept' >> /etc/nftables.conf"
 
 
 def own_file(server, path, text):
@@ -302,7 +302,8 @@ def test_each_failure_of_a_join_has_its_own_remedy(new_site):
     def fails(cause, rule=False, server=mgt1.server):
         error = error_of(mgt2, server, token)
         assert cause in error and ("nft" in error) == rule, error
-        assert not rule or "{ 13001, 13002, 13003 } " + RULE in error, error
+        admitted = mgt1 if "on this server" in cause else mgt2
+        assert not rule or f"ip saddr {admitted.host.ip} {RULE}" in error, error
         for one in servers:
             on(one, "nft", "flush", "ruleset")
 
@@ -338,7 +339,7 @@ def test_the_command_for_a_closed_inviter_opens_all_ports_also_after_a_boot(new_
     at_boot = own_file(mgt1, "/etc/nftables.conf", rules("input", 'iifname != "lo" tcp flags syn / syn,ack reject'))
     on(mgt1, "nft", "-f", at_boot)
     error = error_of(mgt2.start(), mgt1.server, mgt1.start().invite("mgt2"))
-    on(mgt1, "sh", "-c", re.search(f"there: (nft .*{RULE})", error).group(1))
+    on(mgt1, "sh", "-c", re.search(f"there: (nft .*{re.escape(RULE)})", error).group(1))
     on(mgt1, "nft", "-f", at_boot)
     join(site, mgt1, mgt2, mgt1.server)
 

@@ -130,7 +130,7 @@ START_TEST(a_wrong_clock_replaces_its_consequences)
 	const usec_t days = 3 * CLOCK_SKEW_FATAL;
 
 	facts.quorum = false;
-	facts.waits_for = "The built-in etcd is starting on the voters";
+	facts.waits_for = "Enough voters answer, but their etcds have no leader";
 	facts.etcd.snapshot_overdue = "";
 	facts.depends.absent = (struct absent_facts){"mgt2", -days};
 	expect_finding("clock", "critical", "the clock of mgt1 is 3d");

@@ -16,7 +16,9 @@
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 
-#define NFT	"nft --echo insert rule inet filter input tcp dport { 13001, 13002, 13003 } accept >> "
+#define NFT                                                                                        \
+	"nft --echo 'insert rule inet filter input tcp dport 13001 accept; insert rule inet "      \
+	"filter input ip saddr 10.0.0.1 tcp dport {13002,13003} accept' >> "
 #define CONNECT "cannot connect to 10.0.0.2 port 13003: "
 
 static struct {
@@ -127,29 +129,41 @@ END_TEST
 
 START_TEST(each_firewall_has_its_command)
 {
-	static const char *const commands[][2] = {
-		{"firewalld", "firewall-cmd --permanent --add-service=collective && firewall-cmd "
-			      "--reload"},
-		{"ufw", "ufw allow 13001,13002,13003/tcp"},
-		{"nftables", NFT "/etc/nftables.conf"},
-		{"nftables-sysconfig", NFT "/etc/sysconfig/nftables.conf"},
-		{"another", NFT "/etc/nftables.conf"},
+	static const struct {
+		const char *name;
+		int member_port, port;
+		const char *member, *command;
+	} rows[] = {
+		{"firewalld", 13001, 13002, "10.0.0.1",
+			"firewall-cmd --permanent --add-port=13001/tcp && firewall-cmd --permanent "
+			"--add-rich-rule='rule family=ipv4 source address=10.0.0.1 service "
+			"name=collective accept' && firewall-cmd --reload"},
+		{"firewalld", 0, 14003, "fd00::1",
+			"firewall-cmd --permanent --add-rich-rule='rule family=ipv6 source "
+			"address=fd00::1 port port='{13002,13003,14003}' protocol=tcp accept' && "
+			"firewall-cmd --reload"},
+		{"ufw", 15001, 15001, "10.0.0.1",
+			"ufw allow 15001/tcp && ufw allow proto tcp from 10.0.0.1 to any port "
+			"13002,13003"},
+		{"ufw", 0, 0, "10.0.0.1; reboot",
+			"ufw allow proto tcp from MEMBER_ADDRESS to any port 13002,13003"},
+		{"ufw", 0, 0, NULL,
+			"ufw allow proto tcp from MEMBER_ADDRESS to any port 13002,13003"},
+		{"nftables", 0, 0, "fd00::1",
+			"nft --echo 'insert rule inet filter input ip6 saddr fd00::1 tcp dport "
+			"{13002,13003} accept' >> /etc/nftables.conf"},
+		{"nftables-sysconfig", 13001, 0, "10.0.0.1", NFT "/etc/sysconfig/nftables.conf"},
+		{"another", 13001, 0, "10.0.0.1", NFT "/etc/nftables.conf"},
 	};
 	struct conf *conf = conf_new();
-	CLEANUP(freep) char *other = firewall_command("ufw", conf, 15001, 14001);
-	CLEANUP(freep) char *moved = firewall_command("firewalld", conf, 15001, 0);
-	CLEANUP(freep) char *more = firewall_command("firewalld", conf, 13001, 14001);
 
-	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-		CLEANUP(freep) char *command = firewall_command(commands[i][0], conf, 13001, 13002);
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		CLEANUP(freep)
+		char *command = firewall_command(
+			rows[i].name, conf, rows[i].member_port, rows[i].port, rows[i].member);
 
-		ck_assert_str_eq(command, commands[i][1]);
+		ck_assert_str_eq(command, rows[i].command);
 	}
-	ck_assert_str_eq(other, "ufw allow 15001,13002,13003,14001/tcp");
-	ck_assert_str_eq(moved,
-		"firewall-cmd --permanent --add-port=15001/tcp --add-port=13002/tcp "
-		"--add-port=13003/tcp && firewall-cmd --reload");
-	ck_assert_ptr_nonnull(strstr(more, "--add-port=14001/tcp"));
 	ck_assert_ptr_nonnull(firewall_name());
 	conf_free(conf);
 }
@@ -173,12 +187,12 @@ START_TEST(a_report_proposes_a_firewall_only_if_one_may_be_the_cause)
 		{CONNECT "No route to host", "No route to host", 256, false, 0},
 	};
 	struct conf *conf = conf_new();
-	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 13001, 0);
+	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 0, 0, "10.0.0.1");
 	struct err err;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		reach_report(conf, "mgt1", "mgt2", true, 13003, cases[i].rc, cases[i].why,
-			cases[i].max, &err);
+		reach_report(conf, "mgt1", "10.0.0.1", "mgt2", true, 13003, cases[i].rc,
+			cases[i].why, cases[i].max, &err);
 		ck_assert_msg(strstr(err.text, cases[i].part) && strlen(err.text) < cases[i].max &&
 				      !strstr(err.text, command) == !cases[i].command,
 			"%s", err.text);
@@ -190,21 +204,22 @@ END_TEST
 START_TEST(the_command_for_an_unknown_firewall_is_an_example_with_the_ports_of_that_server)
 {
 	struct conf *conf = conf_new();
-	CLEANUP(freep) char *command = firewall_command(firewall_name(), conf, 14001, 0);
+	CLEANUP(freep)
+	char *command = firewall_command(firewall_name(), conf, 14001, 0, "127.0.0.1");
 	const int errors[] = {-ETIMEDOUT, -ECONNREFUSED, -EHOSTUNREACH, -EACCES};
 	struct err err;
 
 	for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
 		reach_report_inviter(
-			conf, "mgt1:14001", errors[i], CONNECT "Connection refused", &err);
+			conf, "127.0.0.1:14001", errors[i], CONNECT "Connection refused", &err);
 		ck_assert_msg(
 			strstr(err.text, "14001, 13002 and 13003; for example, run there: ") &&
 				!strstr(err.text, "13001") &&
 				strstr(err.text, i < 2 ? command : "firewall-cmd --reload"),
 			"%s", err.text);
 	}
-	reach_report(conf, "mgt1", "mgt2", false, 13003, -EHOSTUNREACH, CONNECT "No route to host",
-		256, &err);
+	reach_report(conf, "mgt1", "10.0.0.1", "mgt2", false, 13003, -EHOSTUNREACH,
+		CONNECT "No route to host", 256, &err);
 	ck_assert_msg(strstr(err.text, "on mgt2, for example: ") && strstr(err.text, "13002") &&
 			      !strstr(err.text, "13001") && !strstr(err.text, "{ ,"),
 		"%s", err.text);
