@@ -109,6 +109,10 @@ static json *upload_mode(const struct restore_upload *u)
 	json_set_bool(mode, "keep_managers", u->keep_managers);
 	json_set_bool(mode, "config", u->files->config);
 	json_set_bool(mode, "strict", u->files->strict);
+	if (u->files->config) {
+		json_set_bool(mode, "keep_users", !json_at(u->files->main, "users"));
+		json_set_bool(mode, "keep_usergroups", !json_at(u->files->main, "usergroups"));
+	}
 	json_set_str(mode, "only", u->only);
 	if (u->deletes)
 		json_set(mode, "deletes", json_clone(u->deletes));

@@ -15,7 +15,8 @@
  *     {…,"step":"await","revision":TEXT}                        {"status":"current"}
  *
  * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"strict":false,
- * "deletes":N}. An agent before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore
+ * "keep_users":false,"keep_usergroups":false,"deletes":N}.
+ * An agent before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore
  * everything. A preview is a dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
@@ -386,6 +387,9 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
 		json_bool_or(object, "config", false, &options.config, err) < 0 ||
 		json_bool_or(object, "strict", false, &r->reader.strict, err) < 0 ||
+		json_bool_or(object, "keep_users", false, &r->reader.keeps_users, err) < 0 ||
+		json_bool_or(object, "keep_usergroups", false, &r->reader.keeps_usergroups, err) <
+			0 ||
 		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
 		json_str_or(object, "only", NULL, &only, err) < 0)
 		return -EINVAL;

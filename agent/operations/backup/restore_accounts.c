@@ -362,8 +362,10 @@ struct plan *restore_accounts_plan(struct restore_accounts *r)
 
 	if ((any || r->reader->config || r->reader->exact) && !r->left_out &&
 		r->mode == BACKUP_REPLACE) {
-		delete_others(r, ACCOUNT_USER);
-		delete_others(r, ACCOUNT_GROUP);
+		if (!r->reader->keeps_users)
+			delete_others(r, ACCOUNT_USER);
+		if (!r->reader->keeps_usergroups)
+			delete_others(r, ACCOUNT_GROUP);
 	}
 	return any || r->deleted || r->has_uuid ? accounts_change_plan(TAKE(r->change)) : NULL;
 }

@@ -25,7 +25,7 @@ void restore_accounts_read_sealed(
 void restore_accounts_uuid(struct restore_accounts *r, const char *uuid);
 /* Call it once, after all were read. NULL: there is nothing to write. BACKUP_REPLACE deletes the other accounts only
  * if the backup has any: one of release 0.2.0 has none, whatever the collective had.
- * A dump of the configuration always has all, and so has the copy that undoes a restore. */
+ * A section of a configuration always has all, and so has the copy that undoes a restore. */
 struct plan *restore_accounts_plan(struct restore_accounts *r);
 /* The number of users and user groups that this plan deletes. */
 size_t restore_accounts_deleted(const struct restore_accounts *r);

@@ -40,9 +40,10 @@ struct restore_reader {
 	bool only_nodes;      /* users, user groups and the UUID are ignored */
 	bool config;	      /* edits are checked, and users keep what the backup lacks */
 	bool strict;	      /* an edit that fails its check is a problem, not a note */
-	bool exact;	      /* the backup has all accounts, even if it has none */
-	struct restore_summary *summary; /* gets the roles of new accounts; may be NULL */
-	size_t opened, unopened;	 /* secrets that confluent's keys have decrypted, and not */
+	bool keeps_users, keeps_usergroups; /* the configuration lacks that section */
+	bool exact;			    /* the backup has all accounts, even if it has none */
+	struct restore_summary *summary;    /* gets the roles of new accounts; may be NULL */
+	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
 };
 
 /* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.

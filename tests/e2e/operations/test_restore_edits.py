@@ -85,6 +85,15 @@ def test_a_file_without_marks_gets_notes(mgt1, tmp_path):
     assert mgt1.run("nodelist new@type=compute") == "n3\n"
 
 
+def test_accounts_are_deleted_only_for_a_section_that_is_there(mgt1, tmp_path):
+    content = {"nodes": {"n1": {}}, "nodegroups": {"everything": {}}}
+    for sections, users in (({}, ["alice"]), ({"users": None}, ["alice"]), ({"users": {}}, [])):
+        save(tmp_path, content | sections, FILE)
+        collective(mgt1, "restore", str(tmp_path), "--replace")
+        left = json.loads(dump(mgt1, tmp_path))
+        assert (list(left["users"]), list(left["usergroups"])) == (users, ["ops"])
+
+
 def test_a_role_is_completed(mgt1, tmp_path):
     folder = edit(mgt1, tmp_path, '"Monitor"', '"admin"')
     collective(mgt1, "restore", folder, "--merge")
