@@ -25,8 +25,12 @@
     time_limit: 10m
     # How often a task may try within that time, if it waits 5 s in between.
     tries: >-
-      {{ time_limit | regex_replace('[a-z]$', '') | int
-         * {'m': 60, 'h': 3600, 'd': 86400}.get(time_limit | string | last, 1) // 5 + 1 }}
+      {% set total = namespace(seconds=0) -%}
+      {% for number, unit in time_limit | string | regex_findall('([0-9]+)(ms|[mhd]?)') -%}
+      {% set factor = {'ms': 0.001, '': 1, 'm': 60, 'h': 3600, 'd': 86400}[unit] -%}
+      {% set total.seconds = total.seconds + number | int * factor -%}
+      {% endfor -%}
+      {{ total.seconds | int // 5 + 1 }}
     copied: /root/{{ package | basename }}
     manager: "{{ ansible_facts.pkg_mgr | replace('dnf5', 'dnf') }}"
     installers:
