@@ -48,6 +48,12 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 		return err_set(err, -EINVAL,
 			"hardware.socket in collective.conf names another program: remove that "
 			"option and restart collectived first");
+	/* A fed confluent does not read that file. One that follows already loses nothing more. */
+	if (f->hidden && !f->loaded && !hardware_plan_why_fed(f))
+		return err_set(err, -EINVAL,
+			"confluent would get a private /run/confluent, but its service.cfg has a "
+			"path there. %s. Then restart confluent, and repeat this command",
+			f->hidden);
 	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved &&
 		!f->imported)
 		return err_set(err, -ESRCH,

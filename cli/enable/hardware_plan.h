@@ -38,6 +38,7 @@ struct hardware_facts {
 	bool agent;	    /* the agent answers */
 	bool guard, bridge; /* these run */
 	bool elsewhere; /* the agent expects the program at another socket than the drop-in gives it */
+	const char *hidden; /* hardware_settings_hidden() */
 	/* The agent and its folder. */
 	bool shared;	/* paths.config_dir is another name of confluent's folder */
 	bool moved;	/* its files have left confluent's folder */

@@ -2,6 +2,7 @@
 #include "cli/enable/hardware_settings.h"
 
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -98,4 +99,44 @@ char *hardware_settings_undo(const char *text)
 		}
 	}
 	return xstrdup(buf_cstr(&b));
+}
+
+/* /var/run is a link, and /run/confluent exists only while a service has it. So the folder above it is resolved. */
+static bool settings_path_is_hidden(const char *path)
+{
+	static const char name[] = "/confluent";
+
+	for (const char *at = strstr(path, name); at; at = strstr(at + 1, name)) {
+		CLEANUP(freep) char *above = xstrndup(path, (size_t)(at - path));
+		CLEANUP(freep) char *real = realpath(above, NULL);
+		const char next = at[strlen(name)];
+
+		if (real && text_eq(real, RUNDIR) && (next == '/' || next == '\0'))
+			return true;
+	}
+	return false;
+}
+
+const char *hardware_settings_hidden(const char *folder)
+{
+	static const struct {
+		const char *section, *option, *remedy;
+	} paths[] = {
+		{"[http]", "bindhost",
+			"Set bindhost in [http] to 127.0.0.1 or to a socket in another folder, and "
+			"point the web server at it"},
+		{"[globals]", "logdirectory", "Set logdirectory in [globals] to another folder"},
+		{"[security]", "externalcfgkey",
+			"Move the file of externalcfgkey in [security] to another folder"},
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+		CLEANUP(freep) char *path = NULL;
+
+		/* The step that edits the file reports if it can't be read. */
+		if (service_cfg_read(folder, paths[i].section, paths[i].option, &path, NULL) == 0 &&
+			path && settings_path_is_hidden(path))
+			return paths[i].remedy;
+	}
+	return NULL;
 }

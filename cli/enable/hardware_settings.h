@@ -9,4 +9,7 @@
 char *hardware_settings_apply(const char *text, int port);
 char *hardware_settings_undo(const char *text);
 
+/* Returns the remedy for an option in confluent's folder whose path the drop-in would hide, or NULL. */
+const char *hardware_settings_hidden(const char *folder);
+
 #endif

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/enable/hardware_server.h"
+#include "cli/enable/hardware_settings.h"
 #include "cli/frame/client.h"
 #include "cli/frame/commands.h"
 
@@ -110,6 +111,7 @@ static void state_read_files(struct hardware_state *state)
 	f->saved = file_exists(HARDWARE_SAVED "/main.json");
 	state->tool = server_find("confluentdbutil", HARDWARE_PROGRAMS);
 	f->no_tool = !state->tool;
+	f->hidden = hardware_settings_hidden(confluent->path);
 }
 
 static int state_read_units(struct hardware_state *state, struct err *err)

@@ -55,6 +55,7 @@ static const struct {
 	{"masked", {SERVER, .unit = UNIT_MASKED}, 0, "unmask", 0},
 	{"another program", {SERVER, .unit = UNIT_STOPPED, .elsewhere = true}, 0, "hardware.socket",
 		0},
+	{"a hidden socket", {OWN, .hidden = "Set bindhost"}, 0, "Set bindhost", 0},
 	{"one folder for both", {SERVER, .unit = UNIT_STOPPED, .shared = true}, 0,
 		"paths.config_dir", 0},
 	{"a confluent of its own", {OWN},
@@ -369,8 +370,8 @@ static bool put_for_other(const char *name, struct server_user user)
 {
 	CLEANUP(freep) char *path = file_join(folder, name);
 
-	return geteuid() == 0 && chmod(folder, 0755) == 0 && mkdir(path, 0700) == 0 &&
-	       chown(path, user.uid, user.gid) == 0;
+	return !suite_skips(geteuid() != 0, SUITE_NEEDS_ROOT) && chmod(folder, 0755) == 0 &&
+	       mkdir(path, 0700) == 0 && chown(path, user.uid, user.gid) == 0;
 }
 
 START_TEST(a_folder_that_the_configuration_names_is_not_given_away)
@@ -524,6 +525,31 @@ START_TEST(a_name_that_cannot_be_imported_is_named)
 }
 END_TEST
 
+START_TEST(paths_that_the_drop_in_hides_are_found)
+{
+	static const char *const rows[][2] = {
+		{"[http]\nbindhost = /run/confluent/httpapi\n", "bindhost in [http]"},
+		{"[http]\r\nBindHost: /var/run//confluent/web/api \r\n", "bindhost in [http]"},
+		{"[globals]\nlogdirectory=/run/confluent", "logdirectory"},
+		{"[security]\nexternalcfgkey = /run/confluent/key\n", "externalcfgkey"},
+		{"[http]\nbindhost = /run/confluent-web/api\n"},
+		{"[http]\nbindhost = /var/cache/confluent/api\n"},
+		{"[http]\n#bindhost = /run/confluent/httpapi\nbindhost = ::1\n"},
+	};
+
+	put_confluents();
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		const char *remedy;
+
+		put("service.cfg", rows[i][0]);
+		remedy = hardware_settings_hidden(folder);
+		ck_assert_msg(rows[i][1] ? remedy && strstr(remedy, rows[i][1]) : !remedy, "%s",
+			rows[i][0]);
+	}
+	test_folder_remove(folder);
+}
+END_TEST
+
 START_TEST(a_form_that_is_unknown_is_refused)
 {
 	static const char *const lines[] = {"collective hardware", "collective hardware on",
@@ -544,6 +570,7 @@ static Suite *suite(void)
 
 	tcase_add_loop_test(t, what_is_found_decides_what_is_done, 0, (int)ARRAY_SIZE(found));
 	tcase_add_loop_test(t, the_state_of_a_unit_is_understood, 0, (int)ARRAY_SIZE(units));
+	tcase_add_test(t, paths_that_the_drop_in_hides_are_found);
 	tcase_add_test(t, versions_before_3_9_are_too_old);
 	tcase_add_test(t, confluent_is_recognised_by_its_service);
 	tcase_add_loop_test(t, service_cfg_is_edited_and_restored, 0, (int)ARRAY_SIZE(settings));
