@@ -1,7 +1,7 @@
 # Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks.
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
 	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
-	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/keepalived/keepalived.conf
+	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/profile/typed etc/keepalived/keepalived.conf
 EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf etc/firewalld.xml
 CLEANFILES += $(ETC_MADE)
 
@@ -10,6 +10,8 @@ $(ETC_MADE): %: %.in Makefile
 		-e 's,@sysconfdir[@],$(sysconfdir),g' \
 		-e 's,@localstatedir[@],$(localstatedir),g' \
 		-e 's,@pkgdatadir[@],$(pkgdatadir),g' \
+		-e 's,@NODE_COMMANDS[@],$(NODE_COMMANDS),g' \
+		-e 's,@bindir[@],$(bindir),g' \
 		-e 's,@sbindir[@],$(sbindir),g' $< > $@
 
 # Administrators enable them with links in hooks.d.
@@ -17,8 +19,9 @@ hooksdir = $(pkgdatadir)/hooks
 dist_hooks_SCRIPTS = etc/hooks/conserver etc/hooks/open-console etc/hooks/prometheus
 dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate etc/keepalived/serves-nodes
 pkgdata_DATA = etc/keepalived/keepalived.conf
+pkgdata_SCRIPTS = etc/profile/typed
 # They take no options.
-AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS) $(dist_pkgdata_SCRIPTS)
+AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS) $(dist_pkgdata_SCRIPTS) $(pkgdata_SCRIPTS)
 doc_DATA = etc/collective.conf
 # `collective hardware enable` puts one of them into place.
 dist_pkgdata_DATA = etc/confluent.service.conf etc/confluent-follower.service.conf
@@ -38,11 +41,15 @@ firstman_DATA = docs/man/collective.1
 # firewalld reads /usr/lib and /etc, but not /usr/local.
 firewallddir = $(if $(filter /usr,$(prefix)),/usr/lib,$(sysconfdir))/firewalld/services
 
-# bash loads the file that has the name of the command; all commands share one. The link in bin is for
+# bash loads the file that has the name of the command; all commands share one. The links in bin and typed.d are for
 # zz-collective.sh.
 install-data-hook:
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/bin' && rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective'
 	$(LN_S) '$(bindir)'/`echo collective | sed '$(transform)'`$(EXEEXT) '$(DESTDIR)$(pkgdatadir)/bin/collective'
+	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/typed.d'
+	cd '$(DESTDIR)$(pkgdatadir)/typed.d' && for name in $(NODE_COMMANDS); do \
+		rm -f $$name && $(LN_S) ../typed $$name || exit 1; \
+	done
 	cd '$(DESTDIR)$(bashcompletiondir)' && for name in $(NODE_COMMANDS); do \
 		rm -f $$name && $(LN_S) collective $$name || exit 1; \
 	done
@@ -64,6 +71,7 @@ uninstall-local: etc/collective.conf
 		echo 'first give confluent its own place back: make install, collective hardware disable' >&2; exit 1; \
 	fi
 	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective' '$(DESTDIR)$(firewallddir)/collective.xml'
+	rm -f $(NODE_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%')
 	rm -f '$(DESTDIR)$(sysusersdir)/collective.conf' '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	if cmp -s etc/collective.conf '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; then \
 		rm -f '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; \

@@ -164,8 +164,8 @@ static int verb_parse_name(struct parser *p, char *word)
 	bool used;
 	int rc;
 
-	/* options with one letter have one dash */
-	if (len < 2)
+	/* Confluent's commands take --b for --blame, and each of their long options begins with its letter. */
+	if (len < 2 && !(len == 1 && p->verb->program))
 		return err_set(p->err, -EINVAL, "unknown option '--%.*s' (%s%s --help)", (int)len,
 			word, usage_prefix(p->verb), p->verb->name);
 	rc = parse_option(p, word, len, value, &used);

@@ -13,5 +13,5 @@ scripts=$(awk 'FILENAME ~ /\.sh$/ || /^#!.*[\/ ](ba|da)?sh( |$)/ { print FILENAM
 # shellcheck disable=SC2046
 shellcheck -x $(echo "$scripts" | grep -v '^etc/profile/') >&2 || found "shellcheck has findings"
 # A login shell reads these, so they have no first line that names one.
-shellcheck -s sh etc/profile/*.sh etc/profile/*.sh.in >&2 || found "shellcheck has findings in etc/profile"
+shellcheck -s sh etc/profile/*.sh etc/profile/*.sh.in etc/profile/typed.in >&2 || found "shellcheck has findings in etc/profile"
 finish

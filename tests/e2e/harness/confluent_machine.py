@@ -52,7 +52,9 @@ Restart=on-failure
 [Install]
 WantedBy=multi-user.target
 """
-PROFILE = "export PATH=/opt/confluent/bin:$PATH PYTHONPATH=/opt/confluent/lib/python\n"
+# Confluent's has aliases for its commands, too.
+PROFILE = "export PATH=/opt/confluent/bin:$PATH PYTHONPATH=/opt/confluent/lib/python\nalias nodelist=':; nodelist'\n"
+CSH_PROFILE = "setenv PATH /opt/confluent/bin:$PATH\nsetenv PYTHONPATH /opt/confluent/lib/python\n"
 FORKING = "Type=forking\nExecStart=/opt/confluent/bin/confluent"
 NOTIFYING = "Type=notify\nExecStart=/opt/confluent/bin/confluent -f"
 
@@ -80,6 +82,8 @@ class Server(Machine):
         return ({"etc/passwd": "root:x:0:0::/root:/bin/bash\nconfluent:x:913:913::/var/lib/confluent:/bin/false\n",
                  "etc/group": "root:x:0:\nconfluent:x:913:\n",
                  "etc/profile.d/confluent_env.sh": PROFILE,
+                 "etc/profile.d/confluent_env.csh": CSH_PROFILE,
+                 "etc/csh.cshrc": "foreach file (/etc/profile.d/*.csh)\nsource $file\nend\n",
                  "etc/systemd/system/confluent.service": UNIT.format(start=FORKING if version() < "4" else NOTIFYING)},
                 [f"--bind-ro={CONFLUENT}:/opt/confluent", f"--bind-ro={self.room.folder}/built:/srv/built"])
 
@@ -120,6 +124,11 @@ class Server(Machine):
         status, out, err = self.login(line)
         assert status == 0, f"[root@{self.name}]# {line}\n{out}{err}"
         return out
+
+    def terminal(self, lines, shell="bash"):
+        """All that an interactive login shell prints. Unlike a script, it has the aliases of the profile."""
+        start = "bash --login -i" if shell == "bash" else "tcsh -i"
+        return self.ask("sh", "-c", f"{start} 2>&1", stdin=lines + "\n")[1]
 
     def install_agent(self):
         """As platforms.md has it for a build from source, but the build may have another prefix than /usr."""
