@@ -21,9 +21,9 @@ SHIPPED_TTL = 6  # seconds; tests have a longer one
 
 
 @contextlib.contextmanager
-def default_site() -> Iterator[Site]:
+def default_site(**arguments: object) -> Iterator[Site]:
     """Without members yet. They get the built-in etcd and default options."""
-    site = Site(confluent=None, ttl=SHIPPED_TTL)
+    site = Site(confluent=None, ttl=SHIPPED_TTL, **arguments)
     try:
         yield site
     finally:

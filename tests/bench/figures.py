@@ -30,6 +30,8 @@ SECTIONS = (
     Section("undo", 600, "--nodes 1000"),
     Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
+    Section("cuts", 700, "--cuts 8 --mebibytes 1"),
+    Section("connections", 400, "--clients 300", needs_confluent=True),
     Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),
     Section("discovery", 600, "--devices 100 --rounds 1", needs_confluent=True),
     Section("disturbances", 3000, "--only agent cut:3", needs_confluent=True),

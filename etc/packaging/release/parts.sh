@@ -1,6 +1,6 @@
 #!/bin/sh
-# parts.sh FOLDER: fetches and builds the tools and the bundled parts of a release, as `pins` lists them. A step that has
-# succeeded with the same pins is not repeated. FOLDER then has:
+# parts.sh FOLDER [etcd]: fetches and builds the tools and the bundled parts of a release, as `pins` lists them, or only etcd.
+# A step that has succeeded with the same pins is not repeated. FOLDER then has:
 #
 #   inputs/                              all downloads; with them, the rest can be built again without a network
 #   tool/, headers/, library/, static/   the compiler, and what the programs are compiled and linked against
@@ -252,12 +252,21 @@ unpack_go_packages() {
 	done
 }
 
+# etcd 3.5 gives the streams between its members their timeouts by Transport.Dial, which Go ignores because DialContext is
+# set, too. A stream then outlasts a cut of the network, and is silent until TCP's next retransmission, for up to two minutes.
+patch_etcd() {
+	file=$folder/root/usr/share/gocode/src/go.etcd.io/etcd/client/pkg/transport/timeout_transport.go
+	[ "$(grep -c '^	tr\.Dial = ' "$file")" = 1 ] || die "$file has changed: adapt patch_etcd, or remove it if etcd has the fix"
+	sed -i 's|^	tr\.Dial = |	tr.DialContext = nil // changed for collective\n&|' "$file"
+}
+
 # etcd_from_debian PACKAGE PIN
 etcd_from_debian() {
 	environment go
 	list_environment go
 	keep "$1-$2" fetch_go_packages "$1" "$2"
 	unpack_go_packages "$kept"/*.deb
+	patch_etcd
 	set -- go.etcd.io/etcd/server go.etcd.io/etcd/etcdctl go.etcd.io/etcd/etcdutl
 	# Without modules Go ignores go.mod, and keeps the defaults of its version 1.20: SHA-1 and 3DES in TLS.
 	for program; do
@@ -297,7 +306,7 @@ etcd_from_archive() {
 
 step_etcd() {
 	rm -rf "$parts/etcd"
-	mkdir "$parts/etcd"
+	mkdir -p "$parts/etcd" "$folder"
 	package=$(pinned etcd | cut -d' ' -f1)
 	if [ "$(origin_of etcd)" = archive ]; then
 		etcd_from_archive "$(pin_of "$package")"
@@ -323,6 +332,6 @@ if [ "$(cat "$parts/stamp" 2>/dev/null)" != "$stamp" ]; then
 	mkdir "$parts/lists"
 	echo "$stamp" >"$parts/stamp"
 fi
-for name in conda debian static etcd; do
+for name in ${2-conda debian static etcd}; do
 	step "$name"
 done

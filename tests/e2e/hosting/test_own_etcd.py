@@ -14,7 +14,7 @@ from harness.own import table
 from harness.wait import holds_for, wait_until
 
 # Which etcd mgt1, mgt2, … have. The oldest release founds: it can't join a later one.
-INSTALLED = {"3.4": ["default"], "3.5": ["3.5"], "mixed": ["default", "3.5", "3.5"]}
+INSTALLED = {"default": ["default"], "3.5": ["3.5"], "mixed": ["default", "3.5", "3.5"]}
 
 RESTART = 20  # seconds from switching servers on until their etcd takes writes, on a busy machine
 
@@ -36,7 +36,7 @@ Active collective members:
 """
 
 
-@pytest.fixture(name="installed", params=["3.4", *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("3.5", "mixed"))])
+@pytest.fixture(name="installed", params=["default", *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("3.5", "mixed"))])
 def choose_installed(request):
     return INSTALLED[request.param]
 
@@ -118,7 +118,7 @@ def test_without_an_etcd_on_the_server_one_sentence_names_the_package(new_site):
     wait_until(lambda: mgt1.collective("invite", "mgt2").rc == 0, 20, "the installed etcd to be found")
 
 
-@pytest.mark.parametrize("installed", ["3.4", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
+@pytest.mark.parametrize("installed", ["default", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
 def test_a_watch_on_which_nothing_happens_is_told_so(new_site, installed):
     """etcd says nothing for ten minutes unless its configuration wants it, in the words of its version."""
     mgt1, _ = new_site(etcd=BuiltIn(installed=installed), confluent=None).found()
@@ -261,7 +261,7 @@ def admitted(files, url):
 
 
 @pytest.mark.takes(20)
-@pytest.mark.parametrize("installed", ["3.4", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
+@pytest.mark.parametrize("installed", ["default", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
 @pytest.mark.usefixtures("short_leases")
 def test_f65_a_deleted_member_is_refused_by_etcd_with_its_own_files(new_site, installed):
     site = new_site(etcd=BuiltIn(installed=installed), confluent=None)

@@ -19,10 +19,10 @@ from harness.load import Load, judge_clusters
 from harness.networks import Namespaces
 from harness.wait import wait_until
 
-INSTALLED = {"3.4": ["default"], "3.5": ["3.5"]}
+INSTALLED = {"default": ["default"], "3.5": ["3.5"]}
 
 
-@pytest.fixture(name="installed", params=["3.4", pytest.param("3.5", marks=pytest.mark.slow)])
+@pytest.fixture(name="installed", params=["default", pytest.param("3.5", marks=pytest.mark.slow)])
 def choose_installed(request):
     return INSTALLED[request.param]
 

@@ -14,6 +14,8 @@ from harness.relabelled import archived, relabelled, runs, shows, wrapped
 from harness.released import use_released
 from harness.wait import wait_until
 
+pytestmark = pytest.mark.etcd_34
+
 
 @pytest.fixture(autouse=True)
 def default_is_3_4():
