@@ -430,10 +430,10 @@ const struct verb verbs[] = {
 	{
 		.name = "undo",
 		.group = GROUP_REPAIR,
-		.args = "[REVISION]",
+		.args = "[REVISION | FIRST-LAST]",
 		.max = 1,
 		.help = "Take back a command that changed nodes or groups",
-		.details = "REVISION is one that collective history --changes shows; the default is your latest command",
+		.details = "REVISION is one that collective history --changes shows, and FIRST-LAST a range of them; the default is your latest command",
 		.options =
 			{
 				{0, "dry-run", .help = "Show what would change, and write nothing"},

@@ -136,6 +136,11 @@ static FILE *restore_asks_at(struct call *call)
 	return call_option(call, "yes") ? NULL : restore_terminal(call);
 }
 
+static bool restore_arms(const json *answer)
+{
+	return json_at(answer, "armed") || json_at(answer, "created_armed");
+}
+
 /* The way back is printed before anything is written, because an interrupted restore needs it most. */
 static int restore_send_undoably(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
@@ -143,25 +148,29 @@ static int restore_send_undoably(
 	struct call *call = upload->call;
 	FILE *terminal = restore_asks_at(call);
 	CLEANUP(freep) char *undo = NULL;
+	/* With --replace, restore_confirm() has asked already. */
+	const bool asks = terminal && !upload->preview && !call_option(call, "replace");
+	const char *folder;
 	int status;
 
 	upload->offers_copy = !upload->preview;
+	upload->asks = asks;
 	status = restore_send(upload, source, name, ret_answer);
-	upload->offers_copy = false;
-	if (status != CLI_OK || !json_text(json_at(*ret_answer, "needs_copy")))
+	upload->offers_copy = upload->asks = false;
+	folder = json_text(json_at(*ret_answer, "needs_copy"));
+	if (status != CLI_OK || (!folder && !json_at(*ret_answer, "needs_consent")))
 		return status;
-	/* With --replace, restore_confirm() has asked already. */
-	if (terminal && json_at(*ret_answer, "armed") && !call_option(call, "replace")) {
+	if (asks && restore_arms(*ret_answer)) {
 		restore_print_effects(terminal, *ret_answer, true);
 		if (!ask_continue(call, terminal))
 			return CLI_FAILED;
 	}
-	undo = restore_copy_make(
-		upload, answer_text(*ret_answer, "needs_copy"), json_at(*ret_answer, "copy_nodes"));
+	if (folder)
+		undo = restore_copy_make(upload, folder, json_at(*ret_answer, "copy_nodes"));
 	/* A full disk must not prevent a repair, but whoever overwrites the whole site at a terminal gets the choice. */
 	if (undo)
 		output_line(call->err, "To undo this restore: %s", undo);
-	else if (terminal && !upload->only && !ask_continue(call, terminal))
+	else if (folder && terminal && !upload->only && !ask_continue(call, terminal))
 		return CLI_FAILED;
 	json_free(TAKE(*ret_answer));
 	status = restore_send(upload, source, name, ret_answer);
@@ -187,7 +196,7 @@ static int restore_confirm(
 	if (status == CLI_OK) {
 		*ret_preview = restore_preview(upload->changes);
 		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0 &&
-			!json_at(answer, "lost_secrets") && !json_at(answer, "armed"))
+			!json_at(answer, "lost_secrets") && !restore_arms(answer))
 			return CLI_OK;
 		output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
 		restore_print_changes(terminal, *ret_preview, true);

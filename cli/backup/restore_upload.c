@@ -146,6 +146,8 @@ static json *upload_first_step(struct restore_upload *u, const char *name)
 		json_set_bool(request, "confluent", true);
 	if (u->dry_run)
 		json_set_bool(request, "dry_run", true);
+	if (u->asks)
+		json_set_bool(request, "asks", true);
 	if (u->offers_copy)
 		json_set_bool(request, "offers_copy", true);
 	if (json_at(u->files->globals, DUMP_EXACT))

@@ -1,5 +1,5 @@
 /*
- * collective undo: takes one command back. At a terminal it first shows what that would do, and asks.
+ * collective undo: takes commands back. At a terminal it first shows what that would do, and asks.
  */
 #include "config.h"
 
@@ -17,13 +17,14 @@
 #define EXIT_PARTIAL 4
 
 struct outcome {
-	json *changes, *gone, *answer;
+	json *changes, *gone, *candidates, *answer;
 };
 
 static void outcome_done(struct outcome *o)
 {
 	json_free(o->changes);
 	json_free(o->gone);
+	json_free(o->candidates);
 	json_free(o->answer);
 }
 
@@ -36,6 +37,8 @@ static int undo_on_frame(const json *frame, void *arg)
 		json_add(o->changes, json_clone(row));
 	if (json_at(frame, "gone") && !o->gone)
 		o->gone = json_clone(json_at(frame, "gone"));
+	if (json_at(frame, "candidates") && !o->candidates)
+		o->candidates = json_clone(json_at(frame, "candidates"));
 	return json_at(frame, "status") != NULL;
 }
 
@@ -61,9 +64,39 @@ static void undo_print_snapshot(struct call *call, const char *revision, const j
 			call->err);
 }
 
+static void undo_print_command(FILE *out, const json *command)
+{
+	const json *author;
+	const char *unit = "s";
+	double age = 0;
+
+	(void)!json_number(command, "age", &age, NULL);
+	if (age >= 2 * 3600) {
+		age /= 3600;
+		unit = "h";
+	} else if (age >= 60) {
+		age /= 60;
+		unit = "min";
+	}
+	json_foreach (author, json_at(command, "authors")) {
+		double n = 0;
+
+		json_as_number(author, &n);
+		output_line(out, "rev %s, since %.0f %s ago, by %s: %.0f command%s",
+			answer_shown(command, "label"), age, unit, json_name(author), n,
+			n > 1 ? "s" : "");
+	}
+	if (json_at(command, "authors"))
+		return;
+	output_line(out, "rev %s, %.0f %s ago, by %s on %s: %s", answer_shown(command, "label"),
+		age, unit, answer_shown(command, "actor"), answer_shown(command, "by"),
+		answer_text(command, "text"));
+}
+
 static int undo_ask(struct call *call, const char *revision, bool dry_run, struct outcome *ret)
 {
 	json *request = command_request("undo");
+	const json *candidate;
 	struct err err = {""};
 	int rc;
 
@@ -77,28 +110,14 @@ static int undo_ask(struct call *call, const char *revision, bool dry_run, struc
 	if (!dry_run && (rc == -ETIMEDOUT || rc == -ECONNRESET))
 		err_wrap(&err, 0, "the undo may be incomplete, so repeat it");
 	command_failed(call, err.text);
+	if (ret->candidates)
+		fputs("Nothing was changed. The candidates for collective undo REVISION:\n",
+			call->err);
+	json_foreach (candidate, ret->candidates)
+		undo_print_command(call->err, candidate);
 	if (ret->gone)
 		undo_print_snapshot(call, revision, ret->gone);
 	return CLI_FAILED;
-}
-
-static void undo_print_command(FILE *out, const json *answer)
-{
-	const json *command = json_at(answer, "command");
-	const char *unit = "s";
-	double age = 0;
-
-	(void)!json_number(command, "age", &age, NULL);
-	if (age >= 2 * 3600) {
-		age /= 3600;
-		unit = "h";
-	} else if (age >= 60) {
-		age /= 60;
-		unit = "min";
-	}
-	output_line(out, "rev %s, %.0f %s ago, by %s on %s: %s", answer_shown(command, "label"),
-		age, unit, answer_shown(command, "actor"), answer_shown(command, "by"),
-		answer_text(command, "text"));
 }
 
 static void undo_print_json(struct call *call, const json *result)
@@ -113,6 +132,7 @@ static void undo_print_kept(FILE *out, const json *answer, bool preview)
 {
 	output_print_lines(
 		out, preview ? "Would not undo " : "Not undone for ", json_at(answer, "kept"), "");
+	output_print_lines(out, "To deploy the former profile: ", json_at(answer, "deploy"), "");
 }
 
 static int undo_dry_run(struct call *call, const char *revision)
@@ -132,7 +152,7 @@ static int undo_dry_run(struct call *call, const char *revision)
 		}
 		undo_print_json(call, preview);
 	} else {
-		undo_print_command(call->out, o.answer);
+		undo_print_command(call->out, json_at(o.answer, "command"));
 		restore_print_changes(call->out, preview, false);
 		undo_print_kept(call->out, o.answer, true);
 		output_line(call->out, "%s; nothing was written", answer_text(preview, "status"));
@@ -169,7 +189,7 @@ static int undo_after_asking(struct call *call, const char *revision, FILE *term
 
 	if (undo_ask(call, revision, true, &shown) != CLI_OK)
 		return CLI_FAILED;
-	undo_print_command(terminal, shown.answer);
+	undo_print_command(terminal, json_at(shown.answer, "command"));
 	if (!json_first(shown.changes))
 		return undo_print_result(call, shown.answer);
 	preview = restore_preview(shown.changes);
@@ -196,6 +216,6 @@ int run_undo(struct call *call)
 	if (undo_ask(call, revision, false, &done) != CLI_OK)
 		return CLI_FAILED;
 	if (!call_option(call, "json"))
-		undo_print_command(call->out, done.answer);
+		undo_print_command(call->out, json_at(done.answer, "command"));
 	return undo_print_result(call, done.answer);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -130,11 +131,13 @@ char *ask_hidden_twice(
 
 bool ask_is_yes(struct call *call, FILE *out)
 {
-	char answer[8] = "";
+	CLEANUP(freep) char *line = NULL;
+	char word[8], more;
 
 	fflush(out);
-	return fgets(answer, sizeof(answer), call->in) && strchr("yY", answer[0]) &&
-	       strchr("\r\n", answer[1]);
+	line = ask_read_line(call->in);
+	return line && sscanf(line, "%7s %c", word, &more) == 1 &&
+	       (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 
 bool ask_continue(struct call *call, FILE *out)

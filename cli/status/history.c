@@ -25,6 +25,9 @@
 
 struct history_state {
 	json *list;
+	json **earlier; /* commands before those of the list, the newest first */
+	size_t n_earlier;
+	struct err incomplete;
 	json *stale;
 	bool complete;
 	const char *member, *node; /* filters; NULL: none */
@@ -34,6 +37,9 @@ static void history_state_done(struct history_state *l)
 {
 	json_free(l->list);
 	json_free(l->stale);
+	while (l->n_earlier > 0)
+		json_free(l->earlier[--l->n_earlier]);
+	free(l->earlier);
 }
 
 /* True: the member has written the entry, or is named in it. */
@@ -87,6 +93,32 @@ static void history_keep_latest(struct history_state *l, size_t max)
 	}
 }
 
+static int64_t entry_revision(const json *entry)
+{
+	int64_t revision = 0;
+
+	(void)!json_i64(entry, "revision", &revision, NULL);
+	return revision;
+}
+
+/* The list may have restores that are older than some of the earlier commands. */
+static void history_merge_earlier(struct history_state *l)
+{
+	CLEANUP(json_freep) json *later = l->list;
+	const json *it = json_first(later);
+
+	l->list = json_new_array();
+	while (it || l->n_earlier) {
+		if (!it || (l->n_earlier && entry_revision(l->earlier[l->n_earlier - 1]) <=
+						    entry_revision(it))) {
+			json_add(l->list, l->earlier[--l->n_earlier]);
+		} else {
+			json_add(l->list, json_clone(it));
+			it = json_next(it);
+		}
+	}
+}
+
 static int history_on_frame(const json *frame, void *arg)
 {
 	struct history_state *l = arg;
@@ -97,8 +129,13 @@ static int history_on_frame(const json *frame, void *arg)
 			(!l->node || history_has_node(it, l->node)))
 			json_add(l->list, json_clone(it));
 	}
+	json_foreach (it, json_at(frame, "earlier")) {
+		l->earlier = xgrow(l->earlier, l->n_earlier, sizeof(*l->earlier));
+		l->earlier[l->n_earlier++] = json_clone(it);
+	}
 	if (json_at(frame, "more"))
 		return 0;
+	err_set(&l->incomplete, 0, "%s", answer_text(frame, "incomplete"));
 	if (json_at(frame, "stale"))
 		l->stale = json_clone(json_at(frame, "stale"));
 	l->complete = json_is_array(json_at(frame, "history"));
@@ -182,6 +219,7 @@ int run_history(struct call *call)
 	if (changes) {
 		json_set_str(request, "noderange", call->count ? call->args[0] : l.node);
 		json_set_str(request, "member", l.member);
+		json_set_bool(request, "earlier", true);
 		l.member = l.node = NULL;
 	}
 	json_set_number(request, "max", l.member || l.node ? 0 : max);
@@ -190,7 +228,11 @@ int run_history(struct call *call)
 		return command_failed(call, err.text);
 	if (!l.complete)
 		return command_failed(call, "unexpected answer from collectived");
-	if (l.member || l.node)
+	if (*l.incomplete.text)
+		output_line(call->err, "Warning: earlier commands could not be read: %s",
+			l.incomplete.text);
+	history_merge_earlier(&l);
+	if (changes || l.member || l.node)
 		history_keep_latest(&l, (size_t)max);
 	return history_print(call, &l);
 }

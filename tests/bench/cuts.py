@@ -50,7 +50,7 @@ def measure_snapshot(mebibytes: int, megabits: int) -> None:
         learner = site.add(first, "mgt2")
         wait_until(lambda: int(learner.etcd.status()["header"]["revision"]) > ENTRIES, TIMEOUT, "the data", every=0.5)
         took = time.monotonic() - began
-        attempts = first.etcd.log().count("sending database snapshot")
+        attempts = first.etcd.log[0].text.count("sending database snapshot")
         row(f"a snapshot of {size} MiB reaches a learner at {megabits} Mbit/s",
             f"{duration(took)}, in attempt {attempts}", "the first attempt")
 

@@ -28,6 +28,7 @@ SECTIONS = (
     Section("failover", 260, "--nodes 100 --kills 1"),
     Section("nodes", 600, "--nodes 100 --idle 1"),
     Section("undo", 600, "--nodes 1000"),
+    Section("busy_undo", 900, "--nodes 100 --values 1000"),
     Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
     Section("cuts", 700, "--cuts 8 --mebibytes 1"),

@@ -352,8 +352,9 @@ static bool envelope_asks_status(const struct envelope *e)
 static void conn_refuse_spare(struct api_conn *conn)
 {
 	server_note_over_limit(conn->server, conn->peer.name);
-	conn->current->last = true;
 	api_request_error(conn->current, 503, API_TOO_MANY);
+	if (!conn->closing && !conn->broken)
+		conn_finish(conn);
 }
 
 /* Takes the message. */

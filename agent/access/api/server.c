@@ -162,6 +162,9 @@ int api_server_identify(
 	if (rc < 0)
 		return rc;
 	ret->uid = credentials.uid;
+	ret->session = credentials.pid > 0 ? getsid(credentials.pid) : 0;
+	if (ret->session < 0)
+		ret->session = 0;
 	ret->access = server_authorize(server, fd, &credentials);
 	snprintf(ret->name, sizeof(ret->name), "uid %lu pid %ld", (unsigned long)credentials.uid,
 		(long)credentials.pid);

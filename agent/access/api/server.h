@@ -54,6 +54,7 @@ struct api_login {
 
 struct api_peer {
 	uid_t uid;
+	pid_t session; /* as of getsid(2); 0: unknown */
 	enum api_access access;
 	char name[API_PEER_NAME_MAX];  /* "uid 0 pid 12", "uid 0 pid 12 on mgt3" */
 	char user[API_USER_MAX + 1];   /* the login name; "uid 1000" if the account has none */

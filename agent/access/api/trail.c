@@ -114,6 +114,7 @@ static struct trail *trail_new(
 	if (!t->confluent)
 		spec.actor = history_actor(req->peer.user, req->peer.origin, actor);
 	t->first = history_entry_new(&spec);
+	t->first->session = t->confluent ? 0 : req->peer.session;
 	t->only_clears = !change->verb;
 	trail_note(t, HISTORY_WHAT, change->verb);
 	json_foreach (it, change->parameters) {

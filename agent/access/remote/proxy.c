@@ -373,8 +373,6 @@ static int proxy_parse(
 		return rc;
 	ret->uid = (uid_t)uid;
 	ret->login = (struct api_login){.named = user != NULL};
-	ret->bridge = false;
-	ret->here = false;
 	if (user || uid == 0)
 		snprintf(ret->user, sizeof(ret->user), "%s", user ? user : "root");
 	else
@@ -390,7 +388,7 @@ static int proxy_parse(
 int proxies_accept(struct proxies *proxies, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err)
 {
-	struct api_peer peer;
+	struct api_peer peer = {0};
 	struct proxy *t;
 	int ends[2];
 	int rc = proxy_parse(subject, member, &peer, err);

@@ -163,6 +163,11 @@ void recorder_add(struct recorder *r, const char *node, int64_t revision)
 	recorder_schedule(r, recorder_interval(r));
 }
 
+bool recorder_is_diskless(const struct recorder *r, const char *profile)
+{
+	return json_get(r->diskless, profile);
+}
+
 void recorder_set_diskless(struct recorder *r, const json *profiles)
 {
 	if (json_equal(r->diskless, profiles))

@@ -30,6 +30,8 @@
 #define COUNT_LIMIT                                                                                \
 	(2 * USEC_PER_SEC) /* a listing begins no count after that: another member waits for it */
 
+#define ALWAYS_KEPT 2
+
 struct file {
 	char *name;
 	usec_t at; /* from the name, or else the file's */
@@ -149,6 +151,40 @@ void snapshot_list_prune(int folder, const char *made, usec_t now)
 		if ((file->manual ? ++manual : ++daily) > SNAPSHOT_KEPT)
 			unlinkat(folder, file->name, 0);
 	}
+}
+
+/* Returns the bytes that it has freed, which it tries to make `excess`. */
+static int64_t files_remove_oldest(
+	const struct files *files, int folder, const char *made, bool manual, int64_t excess)
+{
+	int64_t freed = 0;
+	size_t left = 0;
+
+	for (size_t i = 0; i < files->n; i++)
+		left += files->at[i].revision && files->at[i].manual == manual;
+	for (size_t i = files->n; i-- > 0 && left > ALWAYS_KEPT && freed < excess;) {
+		const struct file *file = &files->at[i];
+
+		if (!file->revision || file->manual != manual)
+			continue;
+		left--;
+		if (!text_eq(file->name, made) && unlinkat(folder, file->name, 0) == 0)
+			freed += file->size;
+	}
+	return freed;
+}
+
+void snapshot_list_limit(int folder, const char *made, uint64_t bytes)
+{
+	CLEANUP(files_done) struct files files = {NULL};
+	int64_t excess = -(int64_t)bytes;
+
+	if (files_read(&files, folder, ".") < 0)
+		return;
+	for (size_t i = 0; i < files.n; i++)
+		excess += files.at[i].revision ? files.at[i].size : 0;
+	excess -= files_remove_oldest(&files, folder, made, false, excess);
+	files_remove_oldest(&files, folder, made, true, excess);
 }
 
 /* ---- on the worker ---- */

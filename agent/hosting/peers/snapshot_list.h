@@ -16,7 +16,7 @@
 #include "wire/json.h"
 
 #define SNAPSHOT_MANUAL "-manual"
-/* No manual snapshot is removed before this age, however many follow it. */
+/* No manual snapshot is removed before this age while there is room, however many follow it. */
 #define SNAPSHOT_MANUAL_AGE (7 * 86400 * USEC_PER_SEC)
 #define SNAPSHOT_LIST_MAX   500
 /* A complete snapshot consists of pages, whose size is a multiple of this one, and a checksum. */
@@ -40,6 +40,10 @@ bool snapshot_name_parse(const char *file, struct snapshot_name *ret);
 /* Removes the old snapshots of the member that has made the file `made`, which stays. The newest SNAPSHOT_KEPT daily ones
  * are kept, and as many of the manual ones that are older than SNAPSHOT_MANUAL_AGE. Blocks on the disk. */
 void snapshot_list_prune(int folder, const char *made, usec_t now);
+
+/* Removes the oldest snapshots of any member, daily ones first, until all together have at most `bytes`. `made` stays, and so do
+ * the newest two of each kind, and files with other names. Blocks on the disk. */
+void snapshot_list_limit(int folder, const char *made, uint64_t bytes);
 
 /* Reads the whole file, and compares the SHA-256 at its end. The error is a sentence about "it". progress may be NULL; it
  * returns false to cancel. Blocks on the disk. */

@@ -24,6 +24,9 @@
 #include "peers/snapshot_list.h"
 #include "trust/digest.h"
 
+/* With a day of former values, a snapshot may be a hundred times as large as the database. All get a tenth of the disk. */
+#define DISK_SHARE 10
+
 struct arrival {
 	char *folder;
 	char *temp, *name; /* in the folder */
@@ -126,6 +129,7 @@ static int arrival_end(void *data, struct err *err)
 	const struct step *step = data;
 	struct arrival *a = step->arrival;
 	char found[KDF_SHA256_LEN + 1];
+	struct statvfs fs;
 
 	digest_end(a->digest, found);
 	if (a->at != a->size && !a->estimate)
@@ -139,6 +143,9 @@ static int arrival_end(void *data, struct err *err)
 	if (fsync(a->fd) < 0 || renameat(a->dir, a->temp, a->dir, a->name) < 0 || fsync(a->dir) < 0)
 		return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
 	snapshot_list_prune(a->dir, a->name, clock_wall());
+	if (fstatvfs(a->dir, &fs) == 0 && fs.f_blocks)
+		snapshot_list_limit(
+			a->dir, a->name, (uint64_t)fs.f_blocks * fs.f_frsize / DISK_SHARE);
 	return 0;
 }
 

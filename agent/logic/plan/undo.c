@@ -2,11 +2,14 @@
 #include "plan/undo.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/deployment.h"
 #include "model/keys.h"
+#include "noderange/noderange.h"
 #include "plan/backup.h"
 #include "plan/undo_object.h"
 
@@ -74,6 +77,13 @@ static bool object_was_created(const struct undo_object *object)
 	const struct undo_key *key = undo_main_key(object);
 
 	return key && !key->before && key->after;
+}
+
+bool undo_is_replaced(const struct undo_object *object)
+{
+	const struct undo_key *index = undo_find_key(object, UNDO_INDEX);
+
+	return index && index->before && index->after && !text_eq(index->before, index->after);
 }
 
 static struct undo_key *object_key(struct undo_object *object, const char *name)
@@ -155,7 +165,15 @@ int undo_add(
 	secret_free(k->after);
 	k->after = undo_read(undo, key, k->name, after, &unreadable);
 	k->revision = revision;
-	if (object->node || k != undo_main_key(object))
+	undo->has_profiles |= before && *before && text_eq(k->name, DEPLOYMENT_PENDING);
+	if (k != undo_main_key(object))
+		return 0;
+	if (!before != !after) {
+		if (object->came_or_went)
+			undo->reused_at = revision;
+		object->came_or_went = true;
+	}
+	if (object->node)
 		return 0;
 	if (after && text_starts(after, DB_LEAVING_RENAMED) && !object->successor)
 		object->successor = xstrdup(after + strlen(DB_LEAVING_RENAMED));
@@ -163,6 +181,11 @@ int undo_add(
 	if (k->before && text_starts(k->before, DB_LEAVING))
 		*k->before = '\0';
 	return 0;
+}
+
+bool undo_has_profiles(const struct undo *undo)
+{
+	return undo->has_profiles;
 }
 
 /* ---- renames ---- */
@@ -192,7 +215,7 @@ static void pass_note_removal(
 	const struct undo_key *index = undo_find_key(object, UNDO_INDEX);
 	uint32_t number;
 
-	if (!object_was_removed(object))
+	if (!object_was_removed(object) && !undo_is_replaced(object))
 		return;
 	if (successor && object_was_created(successor)) {
 		object_merge(successor, object);
@@ -251,6 +274,17 @@ static void pass_pair_nodes(
 	groups = undo_main_key(object);
 	if (groups && groups->before)
 		undo_translate_groups(undo, groups);
+}
+
+int64_t undo_tangled_at(const struct undo *undo)
+{
+	for (size_t i = 0; undo->reused_at && i < undo->prefixes.n; i++) {
+		const struct undo_object *object = &undo->objects[i];
+
+		if (object->former || object->successor || object->number_taken)
+			return undo->reused_at;
+	}
+	return 0;
 }
 
 bool undo_next_rename(
@@ -382,6 +416,46 @@ bool undo_next_kept(const struct undo *undo, size_t *at, undo_report_fn *fn, voi
 	return true;
 }
 
+static int object_compare_profiles(const void *a, const void *b)
+{
+	const struct undo_object *const *x = a, *const *y = b;
+
+	return strcmp((*x)->profile, (*y)->profile);
+}
+
+/* Root pastes the line, and an operator may have chosen the profile. */
+static char *deployment_command(const char *const *names, size_t n, const char *profile)
+{
+	static const char plain[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-";
+	CLEANUP(freep) char *range = noderange_fold(names, n);
+
+	return xasprintf("nodedeploy '%s' -n %s", range,
+		profile[strspn(profile, plain)] || *profile == '-' ? "PROFILE" : profile);
+}
+
+void undo_each_deployment(
+	const struct undo *undo, void (*fn)(const char *command, void *arg), void *arg)
+{
+	CLEANUP(freep) const struct undo_object **all = xcalloc(undo->prefixes.n + 1, sizeof(*all));
+	CLEANUP(freep) const char **names = xcalloc(undo->prefixes.n + 1, sizeof(*names));
+	size_t n = 0;
+
+	for (size_t i = 0; i < undo->prefixes.n; i++) {
+		if (undo->objects[i].profile)
+			all[n++] = &undo->objects[i];
+	}
+	qsort(all, n, sizeof(*all), object_compare_profiles);
+	for (size_t first = 0, end; first < n; first = end) {
+		CLEANUP(freep) char *command = NULL;
+
+		for (end = first; end < n && text_eq(all[end]->profile, all[first]->profile); end++)
+			names[end] = all[end]->renames ? all[end]->former : all[end]->name;
+		command = deployment_command(names + first, end - first, all[first]->profile);
+		fn(command, arg);
+	}
+}
+
 /* ---- life ---- */
 
 struct undo *undo_new(const struct undo_env *env)
@@ -403,6 +477,7 @@ void undo_release(struct undo *undo)
 		object_drop_keys(object);
 		plan_names_done(&object->kept);
 		free(object->groups);
+		free(object->profile);
 		free(object->successor);
 		free(object->name);
 	}

@@ -12,7 +12,10 @@
  * Values are compared, not revisions, so that commands can be undone one after the other. Unlike a restore, which overwrites, the
  * plan decides anew for each unit: what somebody changes during the undo is kept, too.
  *
- * No node is armed or unlocked, and no existing one gets a former key, neither by a value of its own nor through a group.
+ * No node is armed or unlocked, and no existing one gets a former key, neither by a value of its own nor through a group. Only a
+ * diskless profile becomes pending again; for any other, the node is left without one.
+ *
+ * Several commands are added like one. So each key goes straight to its first value, and no node sees those in between.
  */
 #ifndef PLAN_UNDO_H
 #define PLAN_UNDO_H
@@ -35,6 +38,7 @@ struct undo_env {
 	char *(*unseal)(const char *key, const char *sealed, void *arg);
 	/* True: the transaction of this revision has moved nodes, as in a failover. */
 	bool (*moved)(int64_t revision, void *arg);
+	bool (*is_diskless)(const char *profile, void *arg);
 	undo_report_fn *preview; /* as backup_options.preview */
 	void *arg;
 };
@@ -49,16 +53,24 @@ void undo_free(struct undo *undo);
  * -E2BIG: there are too many objects. */
 int undo_add(struct undo *undo, const char *key, const char *before, const char *after,
 	int64_t revision) MUST_CHECK;
+/* True: a write has replaced a pending profile. */
+bool undo_has_profiles(const struct undo *undo);
 /* Previews some objects. False: all are checked. The next call may be with another database. */
 bool undo_check(struct undo *undo, const struct db *db);
+/* Renames can't be told apart if a name both came and went. After the check, this returns the last revision at which a name did
+ * the second of these; 0: there is no such doubt. */
+int64_t undo_tangled_at(const struct undo *undo);
 struct plan *plan_new_undo(struct undo *undo);
 /* Returns the groups that have to get their former names, one by one; begin with *at = 0. False: there are no more. */
 bool undo_next_rename(
 	const struct undo *undo, size_t *at, const char **ret_from, const char **ret_to);
 
-/* These two tell of the check, or of the plan once that has run. */
+/* These tell of the check, or of the plan once that has run. */
 size_t undo_count(const struct undo *undo, bool node, enum undo_action action);
 /* Reports what was not taken back of one object after the other; begin with *at = 0. False: there are no more. */
 bool undo_next_kept(const struct undo *undo, size_t *at, undo_report_fn *fn, void *arg);
+/* Reports a `nodedeploy` for each former profile that was not restored. */
+void undo_each_deployment(
+	const struct undo *undo, void (*fn)(const char *command, void *arg), void *arg);
 
 #endif

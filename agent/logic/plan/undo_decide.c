@@ -257,14 +257,23 @@ static const struct guard {
 	bool (*is_unsafe)(const char *now, const char *then); /* of the values in effect */
 	const char *why;
 	bool returns; /* with a removed node, since nothing has replaced it */
+	bool profile; /* a diskless one is safe, and the present one is the mistake */
 } guards[] = {
 	{APIKEY_ARMED, sets_another, "would arm a node"},
 	{APIKEY_TOKEN, sets_another, "would arm a node"},
-	{DEPLOYMENT_PENDING, sets_another, "would deploy a node"},
+	{DEPLOYMENT_PENDING, sets_another, "would deploy a node", .profile = true},
 	{DEPLOYMENT_LOCK, lifts_lock, "would unlock a node", true},
 	{APIKEY_HASH, sets_another, "would revive a former key", true},
 	{APIKEY_SEALED, sets_another, "would revive a former key", true},
 };
+
+static bool guard_refuses(
+	const struct deciding *d, const struct guard *guard, const char *now, const char *then)
+{
+	const struct undo_env *env = &d->undo->env;
+
+	return guard->is_unsafe(now, then) && !(guard->profile && env->is_diskless(then, env->arg));
+}
 
 /* Returns the node's value in effect, for secret_free(). groups NULL: those that it has now. */
 static char *effective_value(
@@ -298,16 +307,21 @@ static void guard_node(struct deciding *d, const struct guard *guard)
 	CLEANUP(secret_freep) char *now = effective_value(d, name, own, NULL);
 	CLEANUP(secret_freep) char *then = effective_value(d, name, edit ? edit->to : own, groups);
 	CLEANUP(secret_freep) char *unedited = NULL;
+	bool overrides;
 
-	if (!guard->is_unsafe(now, then))
+	if (!guard_refuses(d, guard, now, then))
 		return;
 	edit_drop(d->edits, edit);
 	unedited = effective_value(d, name, own, groups);
-	if (!guard->is_unsafe(now, unedited)) {
+	overrides = guard->profile ? *unedited != '\0' : guard->is_unsafe(now, unedited);
+	if (overrides)
+		edit_add(d, name, own, guard->profile || undo_is_secret(name) ? "" : now);
+	if (guard->profile)
+		d->object->profile = TAKE(then);
+	if (!overrides || own) {
 		keep(d, name, guard->why);
 		return;
 	}
-	edit_add(d, name, own, undo_is_secret(name) ? "" : now);
 	/* The lock is the one attribute that nodeattrib refuses to clear. */
 	plan_names_addf(&d->object->kept, "%s from its groups %s, and is overridden (%s)", name,
 		guard->why,
@@ -321,8 +335,8 @@ static bool has_nodes(const struct deciding *d)
 	return d->exists && !bitset_empty(db_group_members(d->db, d->number));
 }
 
-/* True: the edit lets the value of another group take effect, or hides one, and that is unsafe. */
-static bool guard_other_groups(
+/* Returns the value that nodes would get if the edit uncovers or hides that of another group, and that is unsafe; else NULL. */
+static const char *guard_other_groups(
 	const struct deciding *d, const struct guard *guard, const struct undo_edit *edit)
 {
 	CLEANUP(freep) uint32_t *groups = NULL;
@@ -336,22 +350,49 @@ static bool guard_other_groups(
 			continue;
 		bitset_copy(&both, db_group_members(d->db, groups[i]));
 		bitset_intersect(&both, db_group_members(d->db, d->number));
-		if (!bitset_empty(&both) && guard->is_unsafe(edit->from ? edit->from : other.text,
-						    edit->to ? edit->to : other.text))
-			return true;
+		if (!bitset_empty(&both) &&
+			guard_refuses(d, guard, edit->from ? edit->from : other.text,
+				edit->to ? edit->to : other.text))
+			return edit->to ? edit->to : other.text;
 	}
-	return false;
+	return NULL;
 }
 
 static void guard_group(struct deciding *d, const struct guard *guard)
 {
 	struct undo_edit *edit = edit_find(d, guard->attribute);
+	const char *now, *then;
 
-	if (edit && (guard->is_unsafe(edit->from ? edit->from : "", edit->to ? edit->to : "") ||
-			    guard_other_groups(d, guard, edit))) {
+	if (!edit)
+		return;
+	now = edit->from ? edit->from : "";
+	then = edit->to ? edit->to : "";
+	if (!guard_refuses(d, guard, now, then))
+		then = guard_other_groups(d, guard, edit);
+	if (!then)
+		return;
+	keep(d, guard->attribute, guard->why);
+	if (guard->profile)
+		d->object->profile = xstrdup(then);
+	if (guard->profile && *now) {
+		secret_free(edit->to);
+		edit->to = xstrdup("");
+	} else {
 		edit_drop(d->edits, edit);
-		keep(d, guard->attribute, guard->why);
 	}
+}
+
+/* True: a removed node returns in place of a new one of its name, which has no such value to protect. */
+static bool replaces_blank(const struct deciding *d, const char *name)
+{
+	CLEANUP(secret_freep) char *own = NULL;
+	CLEANUP(secret_freep) char *now = NULL;
+
+	if (!d->object->node || !undo_is_replaced(d->object))
+		return false;
+	own = present_value(d, name);
+	now = effective_value(d, name, own, NULL);
+	return !*now;
 }
 
 static void guard_object(struct deciding *d)
@@ -360,7 +401,7 @@ static void guard_object(struct deciding *d)
 	const bool returns = !d->exists || (object->begun && object->action == UNDO_CREATE);
 
 	for (const struct guard *guard = guards; guard < guards + ARRAY_SIZE(guards); guard++) {
-		if (guard->returns && returns)
+		if (guard->returns && (returns || replaces_blank(d, guard->attribute)))
 			continue;
 		if (!object->node)
 			guard_group(d, guard);
@@ -511,7 +552,7 @@ static enum undo_action decide_object(struct deciding *d)
 		return decide_deletion(d);
 	if (!d->exists && (!key || key->after))
 		return keep_all(d, "removed or renamed since");
-	if (!d->exists && object->number_taken)
+	if (object->number_taken && (!d->exists || undo_is_replaced(object)))
 		return keep_all(d, "another node has its " UNDO_INDEX " now");
 	if (object->former)
 		decide_rename(d, has_former);
@@ -529,6 +570,7 @@ enum undo_action undo_decide(
 	d.exists = plan_find_object(db, object->node, object->name, &d.number);
 	object->renames = false;
 	free(TAKE(object->groups));
+	free(TAKE(object->profile));
 	plan_names_done(&object->kept);
 	return decide_object(&d);
 }

@@ -28,10 +28,12 @@ struct undo_object {
 	char *successor;    /* of a group: the name to which the command began to rename it */
 	const char *former; /* its name before the command; NULL: the same */
 	bool number_taken;  /* of a removed node: another one has its id.index now */
+	bool came_or_went;
 	/* The last decision. */
 	enum undo_action action;
 	bool renames;
-	char *groups; /* that a node has afterwards; NULL: they do not change */
+	char *groups;  /* that a node has afterwards; NULL: they do not change */
+	char *profile; /* that is not restored; NULL: none */
 	struct plan_names kept;
 	bool begun; /* it takes several units, and one was applied */
 };
@@ -45,6 +47,8 @@ struct undo {
 	uint32_t *numbered;	       /* their objects */
 	unsigned pass;		       /* of undo_check() */
 	size_t at;
+	int64_t reused_at; /* see undo_tangled_at() */
+	bool has_profiles;
 	bool writing; /* the database has the effect of the earlier stages */
 };
 
@@ -65,6 +69,8 @@ struct undo_key *undo_find_key(const struct undo_object *object, const char *nam
 /* The key by which the object exists. */
 struct undo_key *undo_main_key(const struct undo_object *object);
 enum undo_stage undo_stage(const struct undo_object *object);
+/* True: the node was removed, and another one has got its name. */
+bool undo_is_replaced(const struct undo_object *object);
 bool undo_is_secret(const char *attribute);
 
 /* Sets the object's `renames`, `groups` and `kept`. *ret begins zeroed. A new object's main key and number are its first edits. */

@@ -28,6 +28,7 @@
  * "differences":[TEXT,…], "more":N, those of them that differ from the backup. With dry_run nothing is written, and
  * the counts are what would be.
  *
+ * With "asks":true, a restore that would arm a node writes nothing, and answers "needs_consent" unless it needs a copy.
  * With "offers_copy":true, a restore that would overwrite or delete writes nothing, and answers {"needs_copy":FOLDER}. The
  * client saves the database below that folder, and begins again. "exact":true restores such a copy. If "only" just
  * changes existing nodes, "copy_nodes" names them, and the copy needs no others.
@@ -93,7 +94,7 @@ struct restore {
 	struct command *cmd;   /* the `begin` or `commit` that is being carried out; NULL: none */
 	char session[40];
 	enum backup_mode mode;
-	bool dry_run, preview, offers_copy;
+	bool dry_run, preview, offers_copy, asks;
 	bool overwrites; /* something that exists is changed or deleted */
 	struct restore_summary *summary, *losses;
 	struct restore_summary *armed, *created_armed, *locked;
@@ -417,7 +418,7 @@ static void restore_begin(struct command *cmd)
 	usec_t age;
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
-	bool without, dry_run, confluent, offers_copy, exact;
+	bool without, dry_run, confluent, offers_copy, asks, exact;
 	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
@@ -429,6 +430,8 @@ static void restore_begin(struct command *cmd)
 		rc = json_bool_or(message, "confluent", false, &confluent, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "offers_copy", false, &offers_copy, &err);
+	if (rc == 0)
+		rc = json_bool_or(message, "asks", false, &asks, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "exact", false, &exact, &err);
 	if (rc == 0)
@@ -444,6 +447,7 @@ static void restore_begin(struct command *cmd)
 	r->mode = mode;
 	r->dry_run = dry_run;
 	r->offers_copy = offers_copy;
+	r->asks = asks;
 	r->summary = restore_summary_new();
 	r->losses = restore_summary_new();
 	r->armed = restore_summary_new();
@@ -724,6 +728,11 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		json_set_str(r->answer, "needs_copy", r->env->rt->conf->paths.state_dir);
 		if (r->copy_nodes)
 			json_set(r->answer, "copy_nodes", TAKE(r->copy_nodes));
+		command_reply(r->cmd, TAKE(r->answer));
+		return;
+	}
+	if (r->asks && (json_at(r->answer, "armed") || json_at(r->answer, "created_armed"))) {
+		json_set_bool(r->answer, "needs_consent", true);
 		command_reply(r->cmd, TAKE(r->answer));
 		return;
 	}

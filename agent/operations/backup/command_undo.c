@@ -1,8 +1,8 @@
 /*
- * undo: takes one command of the history back (plan/undo.h). docs/reference/protocol.md has the request and its answers.
+ * undo: takes commands of the history back (plan/undo.h). docs/reference/protocol.md has the request and its answers.
  *
- * It waits until the cache has the latest command of any member, chooses the entry, loads the former collective keys on the
- * worker thread, reads the command's writes from etcd, checks them in slices, and writes. From the first write on it continues
+ * It waits until the cache has the latest command of any member, chooses the entries, loads the former collective keys on the
+ * worker thread, reads their writes from etcd, checks them in slices, and writes. From the first write on it continues
  * when its client goes away.
  */
 #include "config.h"
@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "check/check.h"
 #include "cluster/snapshot_keys.h"
 #include "command/env.h"
 #include "command/order_change.h"
@@ -26,6 +27,7 @@
 #include "conf/conf.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
+#include "installers/recorder.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
@@ -36,6 +38,7 @@
 #include "plan/plan_objects.h"
 #include "plan/undo.h"
 #include "record/history.h"
+#include "record/history_archive.h"
 #include "trust/keyset.h"
 
 #define CATCH_UP      (10 * USEC_PER_SEC)
@@ -53,7 +56,10 @@ struct undoing {
 	bool dry_run;
 	struct etcd_call *call;
 	usec_t deadline;
-	struct history_entry *target, *entry;
+	usec_t began;
+	struct undo_choice choice;
+	struct history_archive *archive;
+	struct history_entry *entry;
 	struct worker_job *job;
 	struct loading *loading; /* belongs to the job */
 	struct keyset *keys;
@@ -62,7 +68,7 @@ struct undoing {
 	json *changes; /* of a dry run, not sent yet */
 	size_t changes_bytes;
 	struct restore_summary *summary, *kept;
-	struct noderange_list nodes; /* that change */
+	struct noderange_list nodes, groups; /* that change */
 	size_t renamed, reported;
 	int64_t revision; /* of its last write; 0: there was none */
 };
@@ -80,8 +86,9 @@ static void undo_done(void *work)
 	restore_summary_free(u->summary);
 	restore_summary_free(u->kept);
 	noderange_list_done(&u->nodes);
-	if (u->target)
-		history_release(u->target);
+	noderange_list_done(&u->groups);
+	history_archive_free(u->archive);
+	undo_choice_done(&u->choice);
 	if (u->entry)
 		history_release(u->entry);
 }
@@ -89,6 +96,13 @@ static void undo_done(void *work)
 static bool undo_has_time(const struct command *cmd, usec_t began)
 {
 	return loop_now(cmd->env->rt->loop) < began + COMMAND_SLICE;
+}
+
+/* "revision 812" or "revisions 812-950"; the caller frees it. */
+static char *undo_subject(const struct undoing *u)
+{
+	return u->choice.range ? xasprintf("revisions %s", u->choice.label)
+			       : xasprintf("revision %" PRId64, u->choice.first);
 }
 
 /* ---- the answer ---- */
@@ -99,13 +113,16 @@ static void undo_refuse(struct command *cmd, int rc, const char *why)
 	const struct undoing *u = cmd->work;
 
 	if (rc == -ESTALE || (rc == -ENOENT && u->label)) {
+		const struct history_entry *target = u->choice.target;
 		json *gone = json_new_object();
 
 		/* The revision of a command in a former etcd can't be compared with those of snapshots. */
-		if (u->reader)
-			json_set_i64(gone, "revision", u->target->created);
-		else if (u->target)
-			json_set_seconds(gone, "at", u->target->at);
+		if (!target)
+			json_set_i64(gone, "revision", u->choice.first);
+		else if (u->undo)
+			json_set_i64(gone, "revision", target->created);
+		else
+			json_set_seconds(gone, "at", target->at);
 		command_send(cmd, "gone", gone);
 	}
 	command_fail(cmd, why);
@@ -131,22 +148,25 @@ static char *undo_status(const struct undo *undo)
 	return text.len ? buf_take(&text) : NULL;
 }
 
+static void undo_on_deployment(const char *command, void *arg)
+{
+	json_add_str(arg, command);
+}
+
 static void undo_reply(struct command *cmd)
 {
 	const struct history *history = cmd->env->parts->history;
 	struct undoing *u = cmd->work;
-	CLEANUP(freep) char *label = undo_label(history, u->target);
-	CLEANUP(freep) char *text = undo_describe(u->target);
 	CLEANUP(freep) char *status = u->revision ? undo_status(u->undo) : NULL;
 	json *reply = command_status_json(status ? status : "nothing was changed");
-	json *command = json_set(reply, "command", history_to_json(u->target));
 	json *kept = json_set(reply, "kept", json_clone(restore_summary_lines(u->kept)));
+	const json *line;
 
-	json_set_str(command, "label", label);
-	json_set_str(command, "text", text);
-	json_set_seconds(command, "age", usec_max(clock_wall() - u->target->at, 0));
-	if (u->target->lists[HISTORY_USERS] || u->target->lists[HISTORY_USERGROUPS])
-		json_add_str(kept, "users and user groups: change them back with confetty");
+	json_foreach (line, u->choice.left_out)
+		json_add(kept, json_clone(line));
+	json_set(reply, "command", undo_choice_to_json(&u->choice, clock_wall()));
+	undo_each_deployment(
+		u->undo, undo_on_deployment, json_set(reply, "deploy", json_new_array()));
 	json_set_bool(reply, "changed", u->revision);
 	if (u->revision) {
 		CLEANUP(freep) char *redo = NULL;
@@ -187,9 +207,8 @@ static void undo_rename_next(struct command *cmd);
 static void undo_fail_midway(struct command *cmd, const char *why)
 {
 	const struct undoing *u = cmd->work;
-	CLEANUP(freep) char *label = undo_label(cmd->env->parts->history, u->target);
 
-	command_failf(cmd, "%s; to complete the undo: collective undo %s", why, label);
+	command_failf(cmd, "%s; to complete the undo: collective undo %s", why, u->choice.label);
 }
 
 static void undo_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
@@ -233,13 +252,14 @@ static void undo_rename_next(struct command *cmd)
 		undo_write(cmd, plan);
 }
 
-static char *undo_fold_nodes(const struct undoing *u)
+/* Returns NULL for an empty list. */
+static char *undo_fold(const struct noderange_list *list)
 {
-	CLEANUP(freep) const char **names = xcalloc(u->nodes.n + 1, sizeof(*names));
+	CLEANUP(freep) const char **names = xcalloc(list->n + 1, sizeof(*names));
 
-	for (size_t i = 0; i < u->nodes.n; i++)
-		names[i] = noderange_list_name(&u->nodes, i);
-	return plan_fold(names, u->nodes.n, HISTORY_LIST_MAX);
+	for (size_t i = 0; i < list->n; i++)
+		names[i] = noderange_list_name(list, i);
+	return list->n ? plan_fold(names, list->n, HISTORY_LIST_MAX) : NULL;
 }
 
 /* The entry names the objects of the command, with old and new names exchanged. */
@@ -248,12 +268,19 @@ static void undo_make_entry(struct command *cmd)
 	static const enum history_list pairs[][2] = {
 		{HISTORY_NODES, HISTORY_NEW_NODES}, {HISTORY_GROUPS, HISTORY_NEW_GROUPS}};
 	struct undoing *u = cmd->work;
-	char *const *former = u->target->lists;
+	char *const *former = u->choice.target->lists;
+	CLEANUP(freep) char *subject = undo_subject(u);
 	char **lists;
 
 	u->entry = command_entry(cmd, HISTORY_CHANGED, NULL, NULL);
-	u->entry->undoes = u->target->revision;
+	u->entry->undoes = u->choice.target->revision;
 	lists = u->entry->lists;
+	lists[HISTORY_WHAT] = xasprintf("undo of %s", subject);
+	if (u->choice.range) {
+		lists[HISTORY_NODES] = undo_fold(&u->nodes);
+		lists[HISTORY_GROUPS] = undo_fold(&u->groups);
+		return;
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
 		const char *old = former[pairs[i][0]], *new = former[pairs[i][1]];
 
@@ -263,9 +290,8 @@ static void undo_make_entry(struct command *cmd)
 	/* The members of a group inherit its change. Other nodes are named only if they change. */
 	if (!lists[HISTORY_GROUPS] && !lists[HISTORY_NEW_NODES] && u->nodes.n) {
 		free(lists[HISTORY_NODES]);
-		lists[HISTORY_NODES] = undo_fold_nodes(u);
+		lists[HISTORY_NODES] = undo_fold(&u->nodes);
 	}
-	lists[HISTORY_WHAT] = xasprintf("undo of revision %" PRId64, u->target->revision);
 }
 
 /* The lines are logged before the first write, so that an interrupted undo has them, too. */
@@ -273,11 +299,12 @@ static void undo_begin_writing(struct command *cmd)
 {
 	const struct api_peer *peer = api_request_peer(cmd->req);
 	const struct undoing *u = cmd->work;
+	CLEANUP(freep) char *subject = undo_subject(u);
 	const json *line;
 
 	json_foreach (line, restore_summary_lines(u->summary))
-		log_info(LOG_AUDIT, "undo of revision %" PRId64 " (%s), asked by %s (%s)",
-			u->target->revision, json_text(line), peer->user, peer->name);
+		log_info(LOG_AUDIT, "undo of %s (%s), asked by %s (%s)", subject, json_text(line),
+			peer->user, peer->name);
 	cmd->ends_with_client = cmd->endless = false;
 	undo_make_entry(cmd);
 	undo_write(cmd, plan_new_undo(u->undo));
@@ -312,6 +339,14 @@ static bool undo_on_moved(int64_t revision, void *arg)
 	return false;
 }
 
+static bool undo_on_diskless(const char *profile, void *arg)
+{
+	const struct command *cmd = arg;
+	const struct recorder *recorder = cmd->env->parts->recorder;
+
+	return recorder && recorder_is_diskless(recorder, profile);
+}
+
 static void undo_on_change(const char *kind, const char *name, const char *change, void *arg)
 {
 	struct command *cmd = arg;
@@ -320,8 +355,8 @@ static void undo_on_change(const char *kind, const char *name, const char *chang
 
 	if (!u->dry_run) {
 		restore_summary_add_change(u->summary, kind, name, change);
-		if (text_eq(kind, "node"))
-			(void)!noderange_list_add(&u->nodes, name, strlen(name), &number);
+		(void)!noderange_list_add(text_eq(kind, "node") ? &u->nodes : &u->groups, name,
+			strlen(name), &number);
 		return;
 	}
 	if (!u->changes)
@@ -354,7 +389,12 @@ static void undo_check_some(struct command *cmd)
 			return;
 		}
 	}
-	if (u->dry_run)
+	if (u->choice.commands > 1 && undo_tangled_at(u->undo))
+		command_failf(cmd,
+			"the revisions %s have a rename, and use a name twice: first undo %" PRId64
+			"-%" PRId64 ", and then the rest; nothing was changed",
+			u->choice.label, undo_tangled_at(u->undo), u->choice.newest);
+	else if (u->dry_run)
 		undo_finish(cmd);
 	else
 		undo_begin_writing(cmd);
@@ -362,12 +402,46 @@ static void undo_check_some(struct command *cmd)
 
 /* ---- reading ---- */
 
+/* Whether a profile is diskless is read from its files. If these hang, the last result counts. */
+static void undo_on_profiles(struct command *cmd, bool late UNUSED)
+{
+	const struct undoing *u = cmd->work;
+
+	if (check_refresh(cmd->env->check, u->began) ||
+		loop_now(cmd->env->rt->loop) >= u->began + CATCH_UP) {
+		command_waited(cmd);
+		command_later(cmd, undo_check_some);
+	} else {
+		loop_timer_after(cmd->deadline, CATCH_UP_POLL);
+	}
+}
+
+static void undo_fail_to_read(struct command *cmd, int rc, const char *why)
+{
+	CLEANUP(freep) char *subject = undo_subject(cmd->work);
+	struct err err;
+
+	if (rc == -ESTALE)
+		err_set(&err, rc,
+			"%s can't be undone, because etcd has compacted the former values",
+			subject);
+	else
+		err_set(&err, rc, "cannot read %s from etcd: %s; nothing was changed", subject,
+			why);
+	undo_refuse(cmd, rc, err.text);
+}
+
 static void undo_on_read(int rc, const char *why, void *arg)
 {
+	struct command *cmd = arg;
+	const struct undoing *u = cmd->work;
+
 	if (rc < 0)
-		undo_refuse(arg, rc, why);
+		undo_fail_to_read(cmd, rc, why);
+	else if (undo_has_profiles(u->undo))
+		command_wait(cmd, undo_on_profiles, CATCH_UP_POLL);
 	else
-		command_later(arg, undo_check_some);
+		command_later(cmd, undo_check_some);
 }
 
 static int loading_run(void *data, struct err *err UNUSED)
@@ -398,26 +472,24 @@ static void undo_on_keys(int rc, const char *why, void *arg)
 	u->keys = TAKE(u->loading->keys);
 	u->undo = undo_new(&(struct undo_env){.unseal = undo_on_open,
 		.moved = undo_on_moved,
+		.is_diskless = undo_on_diskless,
 		.preview = undo_on_change,
 		.arg = cmd});
-	u->reader = undo_reader_new(cmd->env->parts->member, u->target, u->undo, undo_on_read, cmd);
+	undo_reader_start(u->reader, u->undo, undo_on_read, cmd);
 }
 
-static void undo_choose_target(struct command *cmd)
+/* ---- choosing ---- */
+
+static void undo_on_chosen(struct command *cmd)
 {
-	const struct history *history = cmd->env->parts->history;
 	const struct runtime *rt = cmd->env->rt;
 	struct undoing *u = cmd->work;
-	struct history_entry *entry;
 	struct keyset *keys = NULL;
 	struct err err = {""};
-	int rc = undo_choose(history, u->label, api_request_peer(cmd->req)->user, &entry, &err);
+	int rc = undo_choice_finish(&u->choice, cmd->env->parts->history, &err);
 
-	if (rc == 0) {
-		history_hold(entry);
-		u->target = entry;
-		rc = undo_check_entry(history, entry, &err);
-	}
+	if (rc == 0 && !u->choice.range)
+		rc = undo_reader_add(u->reader, u->choice.target, &err);
 	if (rc == 0)
 		rc = keyset_of_bundle(rt->identity->bundle, &keys, &err);
 	if (rc < 0) {
@@ -430,7 +502,70 @@ static void undo_choose_target(struct command *cmd)
 		worker_submit(rt->worker, loading_run, u->loading, loading_drop, undo_on_keys, cmd);
 }
 
-/* ---- the latest command ---- */
+static int undo_offer(struct undoing *u, struct history_entry *entry, struct err *err)
+{
+	return undo_choice_offer(&u->choice, entry) ? undo_reader_add(u->reader, entry, err) : 0;
+}
+
+static void undo_on_archive(void *arg)
+{
+	struct command *cmd = arg;
+	struct undoing *u = cmd->work;
+	struct history_entry *entry;
+	struct err err = {""};
+	int rc = 0;
+
+	while (rc == 0 && (rc = history_archive_next(u->archive, &entry, &err)) == 1)
+		rc = undo_offer(u, entry, &err);
+	if (rc == 0 || (rc == -ESTALE && !u->choice.range && u->choice.n_entries))
+		undo_on_chosen(cmd);
+	else if (rc != -EAGAIN)
+		undo_fail_to_read(cmd, rc, err.text);
+}
+
+static int undo_choose_latest(struct command *cmd, struct err *err)
+{
+	const struct api_peer *peer = api_request_peer(cmd->req);
+	const struct undo_caller caller = {.user = peer->user,
+		.member = *peer->origin ? peer->origin : cmd->env->rt->identity->name,
+		.session = peer->session,
+		.now = clock_wall()};
+	struct undoing *u = cmd->work;
+	CLEANUP(json_freep) json *candidates = json_new_array();
+	CLEANUP(freep) char *label = NULL;
+	int rc = undo_find_latest(cmd->env->parts->history, &caller, &label, candidates, err);
+
+	if (json_first(candidates))
+		command_send(cmd, "candidates", TAKE(candidates));
+	return rc < 0 ? rc : undo_choice_parse(&u->choice, label, err);
+}
+
+static void undo_choose(struct command *cmd)
+{
+	const struct member_parts *parts = cmd->env->parts;
+	struct undoing *u = cmd->work;
+	struct history_entry *entry;
+	struct err err = {""};
+	int rc = u->label ? 0 : undo_choose_latest(cmd, &err);
+	const struct history_archive_config config = {.etcd = member_etcd(parts->member),
+		.prefix = member_prefix(parts->member),
+		.first = u->choice.first,
+		.last = u->choice.last,
+		.ready = undo_on_archive,
+		.arg = cmd};
+
+	u->reader = undo_reader_new(config.etcd, config.prefix);
+	list_foreach (entry, history_list(parts->history), link) {
+		if (rc == 0)
+			rc = undo_offer(u, entry, &err);
+	}
+	if (command_refused(cmd, rc, err.text))
+		return;
+	u->archive = history_archive_new(parts->history, &config);
+	undo_on_archive(cmd);
+}
+
+/* ---- catching up ---- */
 
 static void undo_on_poll(struct command *cmd, bool late UNUSED)
 {
@@ -439,7 +574,7 @@ static void undo_on_poll(struct command *cmd, bool late UNUSED)
 
 	if (db && db_revision(db) >= cmd->revision) {
 		command_waited(cmd);
-		undo_choose_target(cmd);
+		undo_choose(cmd);
 	} else if (loop_now(cmd->env->rt->loop) >= u->deadline) {
 		command_fail(cmd,
 			"this member has not received the latest changes: see collective status");
@@ -470,18 +605,23 @@ static void undo_read_entries(struct command *cmd)
 	struct member *member = cmd->env->parts->member;
 	struct undoing *u = cmd->work;
 	CLEANUP(freep) char *first = xasprintf("%s" KEY_CHANGES, member_prefix(member));
-	CLEANUP(freep) char *last = xasprintf("%s" KEY_EDITS, member_prefix(member));
+	CLEANUP(freep) char *last = xasprintf("%s" KEY_HISTORY, member_prefix(member));
 	struct etcd_range_request range = {
 		.key = first, .key_len = strlen(first), .keys_only = true};
 	CLEANUP(freep) char *end = etcd_prefix_end(last, strlen(last), &range.end_len);
 	struct err err = {""};
 	usec_t age;
+	const struct db *db = command_current_db(cmd->env, &age, &err);
 
-	range.end = end;
-	if (command_current_db(cmd->env, &age, &err))
-		u->call = etcd_range(member_etcd(member), &range, NULL, undo_on_entries, cmd);
-	else
+	if (!db) {
 		command_fail(cmd, err.text);
+	} else if (u->label && u->choice.last <= db_revision(db)) {
+		undo_choose(cmd);
+	} else {
+		range.end = end;
+		range.min_mod_revision = db_revision(db) + 1;
+		u->call = etcd_range(member_etcd(member), &range, NULL, undo_on_entries, cmd);
+	}
 }
 
 void command_undo(struct command *cmd, const json *message)
@@ -490,10 +630,12 @@ void command_undo(struct command *cmd, const json *message)
 	struct err err = {""};
 
 	if (json_str_or(message, "revision", NULL, &u->label, &err) < 0 ||
-		json_bool_or(message, "dry_run", false, &u->dry_run, &err) < 0) {
+		json_bool_or(message, "dry_run", false, &u->dry_run, &err) < 0 ||
+		(u->label && undo_choice_parse(&u->choice, u->label, &err) < 0)) {
 		command_fail(cmd, err.text);
 		return;
 	}
+	u->began = loop_now(cmd->env->rt->loop);
 	u->summary = restore_summary_new();
 	u->kept = restore_summary_new();
 	cmd->ends_with_client = cmd->endless = true;

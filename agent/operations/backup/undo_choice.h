@@ -1,28 +1,64 @@
 /*
- * Finds the entry of history that `collective undo` is to take back.
+ * struct undo_choice: the entries of history that `collective undo` is to take back. Pure.
  *
  * An entry is named by its revision. Commands that ran at the same moment may share a transaction; they are then 812.1, 812.2
- * and so on.
+ * and so on. 812-950 names all commands that have ended in these revisions.
+ *
+ * Begin with undo_choice_parse(), offer each entry from `first` to `last`, and call undo_choice_finish().
  */
 #ifndef BACKUP_UNDO_CHOICE_H
 #define BACKUP_UNDO_CHOICE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
+#include "base/usec.h"
+#include "wire/json.h"
 
 struct history;
 struct history_entry;
 
-/* label NULL: the user's latest command that is no undo. -ENOENT: there is none. -EINVAL: the label names several. */
-int undo_choose(const struct history *history, const char *label, const char *user,
-	struct history_entry **ret, struct err *err) MUST_CHECK;
-/* -EOPNOTSUPP, with what to do instead. -ESTALE: its revisions are those of a former etcd. */
-int undo_check_entry(const struct history *history, const struct history_entry *entry,
-	struct err *err) MUST_CHECK;
+struct undo_caller {
+	const char *user;
+	const char *member; /* where the command was typed */
+	int64_t session;    /* 0: unknown */
+	usec_t now;	    /* since 1970 */
+};
+
+struct undo_choice {
+	char *label; /* a finished range ends with its newest command */
+	int64_t first, last;
+	bool range;
+	struct history_entry **entries; /* held; those of the revision, or the oldest of a range */
+	size_t n_entries;
+	struct history_entry *target; /* one of them */
+	int64_t newest;
+	size_t commands;
+	json *authors;	/* of a range: {"root on mgt1":COMMANDS} */
+	json *left_out; /* lines about what no undo covers */
+};
+
+/* Finds the label of the caller's latest command; the caller frees it. -ENOENT: there is none. -ENOTUNIQ: it is uncertain which
+ * one is meant, and -EOPNOTSUPP: it can't be undone. With these two, `candidates` gets entries as of undo_entry_to_json(). */
+int undo_find_latest(const struct history *history, const struct undo_caller *caller, char **ret,
+	json *candidates, struct err *err) MUST_CHECK;
+
+/* *ret begins zeroed. Call undo_choice_done() in any case. */
+int undo_choice_parse(struct undo_choice *ret, const char *label, struct err *err) MUST_CHECK;
+/* True: the entry is a command of the range, and is to be undone. */
+bool undo_choice_offer(struct undo_choice *choice, struct history_entry *entry);
+/* Sets `target`. -ENOENT: there is none. -EINVAL: the label names several. -EOPNOTSUPP, with what to do instead. -ESTALE: its
+ * revisions are those of a former etcd. */
+int undo_choice_finish(
+	struct undo_choice *choice, const struct history *history, struct err *err) MUST_CHECK;
+/* The target as of undo_entry_to_json(); for a range also with "commands" and "authors". */
+json *undo_choice_to_json(const struct undo_choice *choice, usec_t now);
+void undo_choice_done(struct undo_choice *choice);
+
 /* The caller frees it. */
 char *undo_label(const struct history *history, const struct history_entry *entry);
-/* "n[1:200] removed"; the caller frees it. */
-char *undo_describe(const struct history_entry *entry);
+/* As history_to_json(), with "label", "age", and a "text" such as "n[1:200] removed". */
+json *undo_entry_to_json(const struct history_entry *entry, const char *label, usec_t now);
 
 #endif

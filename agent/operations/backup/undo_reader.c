@@ -2,184 +2,317 @@
 #include "backup/undo_reader.h"
 
 #include <errno.h>
-#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "etcd/watch.h"
-#include "member/member.h"
+#include "etcd/client.h"
+#include "etcd/txn.h"
 #include "model/db.h"
+#include "model/keys.h"
 #include "plan/undo.h"
+#include "record/change_filter.h"
 #include "record/history.h"
 
-/* etcd reads all revisions since the first one before it sends anything. */
-#define SILENCE (60 * USEC_PER_SEC)
-/* Enough to try each endpoint of a large etcd. */
-#define WATCHES_MAX 8
+#define PAGE	      512 /* keys of one object */
+#define READS_AT_ONCE 32
+#define MEMORY_MAX    ((size_t)64 << 20)
+#define TOO_LARGE                                                                                  \
+	"these commands have written too much for one undo: divide the range, and begin with its " \
+	"newest part"
 
-struct write {
-	char *key, *before, *after;
-	int64_t revision;
-	bool compacted; /* `before` is */
+/* The keys below a prefix, at two revisions. */
+struct reading {
+	int64_t before, after;
+	char *prefix;
 };
 
 struct undo_reader {
 	struct etcd *etcd;
 	const char *prefix;
-	const struct history_entry *entry;
 	struct undo *undo;
 	undo_read_fn *done;
 	void *arg;
-	struct etcd_watch *watch;
-	unsigned watches;
-	int64_t read;	      /* the undo has the command's writes up to this revision */
-	struct write *writes; /* since the last key of another kind */
-	size_t n_writes;
+	struct etcd_call *call;
+	struct history_entry **unfinished; /* held: versions of entries that have an earlier one */
+	size_t n_unfinished;
+	int64_t *transactions;
+	size_t n_transactions;
+	struct reading *readings;
+	size_t n_readings, next, asked, at_once;
+	char *cursor; /* the first key that the next reading lacks; NULL: it has not begun */
+	int64_t page;
+	size_t memory;
 };
 
-static void reader_drop_writes(struct undo_reader *r)
-{
-	while (r->n_writes > 0) {
-		struct write *write = &r->writes[--r->n_writes];
+static const struct etcd_call_options options = {
+	.timeout = 10 * USEC_PER_SEC, .attempt = 3 * USEC_PER_SEC};
 
-		free(write->key);
-		secret_free(write->before);
-		secret_free(write->after);
+static void reader_fail(struct undo_reader *r, const struct etcd_result *result)
+{
+	r->done(result->error == ETCD_ERROR_COMPACTED ? -ESTALE : -EIO,
+		*result->text ? result->text : "etcd's answer does not match the history", r->arg);
+}
+
+/* ---- what is to be read ---- */
+
+struct adding {
+	struct undo_reader *reader;
+	const char *folder;
+	int64_t before, after;
+};
+
+/* name NULL: the whole folder. */
+static bool adding_on_name(const char *name, void *arg)
+{
+	const struct adding *a = arg;
+	struct undo_reader *r = a->reader;
+	char *prefix = name ? xasprintf("%s%s/", a->folder, name) : xstrdup(a->folder);
+
+	r->readings = xgrow(r->readings, r->n_readings, sizeof(*r->readings));
+	r->readings[r->n_readings++] = (struct reading){a->before, a->after, prefix};
+	r->memory += 2 * sizeof(*r->readings) + strlen(prefix);
+	return r->memory > MEMORY_MAX;
+}
+
+static void adding_lists(struct adding a, const char *names, const char *new_names)
+{
+	if ((names && strstr(names, "...")) || (new_names && strstr(new_names, "..."))) {
+		adding_on_name(NULL, &a);
+		return;
 	}
-	free(TAKE(r->writes));
+	change_list_any(names, adding_on_name, &a);
+	change_list_any(new_names, adding_on_name, &a);
 }
 
-static void reader_end(struct undo_reader *r, int rc, const char *why)
+/* entry: as that transaction has written it. */
+static int reader_add_transaction(
+	struct undo_reader *r, struct history_entry *entry, struct err *err)
 {
-	struct err err = {""};
+	struct adding a = {
+		r, entry->objects ? "" : KEY_GROUPS, entry->revision - 1, entry->revision};
 
-	if (rc == -ESTALE)
-		err_set(&err, rc,
-			"revision %" PRId64
-			" can't be undone, because etcd has compacted the former values",
-			r->entry->revision);
-	else if (rc < 0)
-		err_set(&err, rc,
-			"cannot read revision %" PRId64 " from etcd: %s; nothing was changed",
-			r->entry->revision, why);
-	etcd_watch_free(TAKE(r->watch));
-	r->done(rc, err.text, r->arg);
+	r->transactions = xgrow(r->transactions, r->n_transactions, sizeof(*r->transactions));
+	r->transactions[r->n_transactions++] = entry->revision;
+	/* Only a group's value between two transactions tells a rename from a removal. */
+	if (entry->objects)
+		change_list_any(entry->objects, adding_on_name, &a);
+	else
+		adding_lists(a, entry->lists[HISTORY_GROUPS], entry->lists[HISTORY_NEW_GROUPS]);
+	if (entry->created < entry->revision) {
+		history_hold(entry);
+		r->unfinished = xgrow(r->unfinished, r->n_unfinished, sizeof(*r->unfinished));
+		r->unfinished[r->n_unfinished++] = entry;
+		r->memory += sizeof(*entry);
+	}
+	return r->memory > MEMORY_MAX ? err_set(err, -E2BIG, TOO_LARGE) : 0;
 }
 
-static void reader_note_write(
-	struct undo_reader *r, const char *key, const struct etcd_event *event)
+int undo_reader_add(struct undo_reader *r, struct history_entry *entry, struct err *err)
 {
-	const bool existed = event->deleted || event->kv.create_revision < event->kv.mod_revision;
-
-	r->writes = xgrow(r->writes, r->n_writes, sizeof(*r->writes));
-	r->writes[r->n_writes++] = (struct write){
-		.key = xstrdup(key),
-		.before = event->previous.key ? xstrdup(event->previous.value) : NULL,
-		.after = event->deleted ? NULL : xstrdup(event->kv.value),
-		.revision = event->kv.mod_revision,
-		.compacted = existed && !event->previous.key,
-	};
+	if (!entry->objects)
+		adding_lists((struct adding){r, KEY_NODES, entry->created - 1, entry->revision},
+			entry->lists[HISTORY_NODES], entry->lists[HISTORY_NEW_NODES]);
+	return reader_add_transaction(r, entry, err);
 }
 
-static int reader_add_writes(const struct undo_reader *r)
+/* ---- the writes ---- */
+
+static int revision_compare(const void *a, const void *b)
 {
+	const int64_t *x = a, *y = b;
+
+	return (*x > *y) - (*x < *y);
+}
+
+static int reading_compare(const void *a, const void *b)
+{
+	const struct reading *x = a, *y = b;
+
+	return x->after != y->after ? revision_compare(&x->after, &y->after)
+				    : strcmp(x->prefix, y->prefix);
+}
+
+/* before, after: NULL if the key did not exist then. */
+static int reader_take_key(
+	const struct undo_reader *r, const struct etcd_kv *before, const struct etcd_kv *after)
+{
+	const struct reading *reading = &r->readings[r->next];
+	const struct etcd_kv *kv = after ? after : before;
+	const int64_t revision = after ? after->mod_revision : reading->after;
+	const char *key = text_after(kv->key, r->prefix);
+
+	/* No command can write a key with a NUL. */
+	if (!key || strlen(kv->key) != kv->key_len || !db_is_ours(key, strlen(key)))
+		return 0;
+	if (revision <= reading->before || !bsearch(&revision, r->transactions, r->n_transactions,
+						   sizeof(revision), revision_compare))
+		return 0;
+	return undo_add(
+		r->undo, key, before ? before->value : NULL, after ? after->value : NULL, revision);
+}
+
+/* Takes the keys that both pages cover, and sets the cursor if the reading has more. */
+static int reader_take_pages(struct undo_reader *r, const struct etcd_op_reply *before,
+	const struct etcd_op_reply *after)
+{
+	const char *last = NULL;
+	size_t i = 0, k = 0;
 	int rc = 0;
 
-	for (size_t i = 0; i < r->n_writes && rc == 0; i++) {
-		const struct write *w = &r->writes[i];
+	free(TAKE(r->cursor));
+	while (rc == 0) {
+		const struct etcd_kv *old = i < before->n_kvs ? &before->kvs[i] : NULL;
+		const struct etcd_kv *new = k < after->n_kvs ? &after->kvs[k] : NULL;
+		int order;
 
-		rc = w->compacted ? -ESTALE
-				  : undo_add(r->undo, w->key, w->before, w->after, w->revision);
+		if (last && ((!old && before->more) || (!new && after->more)))
+			r->cursor = etcd_key_after(last);
+		if (r->cursor || (!old && !new))
+			break;
+		order = !old ? 1 : !new ? -1 : strcmp(old->key, new->key);
+		last = order > 0 ? new->key : old->key;
+		rc = reader_take_key(r, order > 0 ? NULL : old, order < 0 ? NULL : new);
+		i += order <= 0;
+		k += order >= 0;
 	}
 	return rc;
 }
 
-static void reader_on_event(const struct etcd_event *event, void *arg)
+static void reader_ask_pages(struct undo_reader *r);
+
+/* False: the request can't be smaller. */
+static bool reader_shrink(struct undo_reader *r, enum etcd_error_kind error)
 {
-	struct undo_reader *r = arg;
-	const char *key = text_after(event->kv.key, r->prefix);
-	const int64_t revision = event->kv.mod_revision;
-	const bool is_entry = text_eq(key, r->entry->key);
-	int rc = 0;
-
-	if (revision > r->entry->revision) {
-		reader_end(r, -EPROTO, "it lacks the entry of history");
-		return;
-	}
-	if (revision <= r->read)
-		return;
-	if (r->n_writes && r->writes[0].revision != revision)
-		reader_drop_writes(r);
-	/* No command can write a key with a NUL. */
-	if (!key || strlen(event->kv.key) != event->kv.key_len)
-		return;
-	if (db_is_ours(key, strlen(key))) {
-		reader_note_write(r, key, event);
-		return;
-	}
-	if (is_entry) {
-		rc = reader_add_writes(r);
-		r->read = revision;
-	}
-	reader_drop_writes(r);
-	if (rc < 0 || (is_entry && revision == r->entry->revision))
-		reader_end(r, rc, "the command has changed too many nodes");
-}
-
-static void reader_on_progress(int64_t revision UNUSED, void *arg UNUSED)
-{
-}
-
-static void reader_watch(struct undo_reader *r);
-
-static void reader_on_ended(enum etcd_watch_end why, const char *text, void *arg)
-{
-	struct undo_reader *r = arg;
-
-	if ((why == ETCD_WATCH_FAILED || why == ETCD_WATCH_MOVED) && r->watches < WATCHES_MAX)
-		reader_watch(r);
+	if (error != ETCD_ERROR_ANSWER_TOO_LARGE && error != ETCD_ERROR_TOO_MANY_OPS)
+		return false;
+	if (r->asked > 1)
+		r->at_once = r->asked / 2;
 	else
-		reader_end(r, why == ETCD_WATCH_COMPACTED ? -ESTALE : -EIO, text);
+		r->page /= 2;
+	return r->page > 0;
 }
 
-static void reader_watch(struct undo_reader *r)
+static void reader_on_pages(const struct etcd_result *result, void *arg)
 {
-	static const struct etcd_watch_ops ops = {.created = reader_on_progress,
-		.event = reader_on_event,
-		.batch = reader_on_progress,
-		.ended = reader_on_ended,
-		.previous = true};
+	const struct etcd_reply *reply = result->reply;
+	struct undo_reader *r = arg;
 
-	etcd_watch_free(r->watch);
-	reader_drop_writes(r);
-	r->watches++;
-	/* A compaction at the first revision would drop its deletions in silence, so the watch begins one earlier. */
-	r->watch = etcd_watch_new(r->etcd, r->prefix, MAX(r->read, 1), &ops, r);
-	etcd_watch_expect(r->watch, r->entry->revision, SILENCE);
+	r->call = NULL;
+	if (reply->n_ops != 2 * r->asked && !reader_shrink(r, result->error)) {
+		reader_fail(r, result);
+		return;
+	}
+	for (size_t i = 0; i < reply->n_ops; i += 2) {
+		if (reader_take_pages(r, &reply->ops[i], &reply->ops[i + 1]) < 0) {
+			r->done(-E2BIG, TOO_LARGE, r->arg);
+			return;
+		}
+		if (r->cursor)
+			break;
+		r->next++;
+	}
+	reader_ask_pages(r);
 }
 
-struct undo_reader *undo_reader_new(struct member *member, const struct history_entry *entry,
-	struct undo *undo, undo_read_fn *done, void *arg)
+static void reader_ask_pages(struct undo_reader *r)
 {
-	struct undo_reader *r = xcalloc(1, sizeof(*r));
+	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 
-	*r = (struct undo_reader){.etcd = member_etcd(member),
-		.prefix = member_prefix(member),
-		.entry = entry,
-		.undo = undo,
-		.done = done,
-		.arg = arg,
-		.read = entry->created - 1};
-	reader_watch(r);
+	r->asked = MIN(r->n_readings - r->next, r->cursor ? 1 : r->at_once);
+	for (size_t i = 0; i < r->asked; i++) {
+		const struct reading *reading = &r->readings[r->next + i];
+		CLEANUP(freep) char *prefix = xasprintf("%s%s", r->prefix, reading->prefix);
+		const char *first = r->cursor ? r->cursor : prefix;
+
+		etcd_txn_get_page(txn, prefix, first, reading->before, r->page);
+		etcd_txn_get_page(txn, prefix, first, reading->after, r->page);
+	}
+	if (r->asked)
+		r->call = etcd_commit(r->etcd, txn, &options, reader_on_pages, r);
+	else
+		r->done(0, "", r->arg);
+}
+
+/* ---- the transactions ---- */
+
+static void reader_ask_version(struct undo_reader *r);
+
+static void reader_on_version(const struct etcd_result *result, void *arg)
+{
+	const struct etcd_kv *kv = result->reply->n_kvs ? result->reply->kvs : NULL;
+	struct undo_reader *r = arg;
+	struct history_entry *later = r->unfinished[r->n_unfinished - 1], *entry;
+	struct err err = {""};
+	int rc;
+
+	r->call = NULL;
+	if (!kv || kv->mod_revision >= later->revision ||
+		history_entry_read(&entry, later->key, kv, NULL) < 0) {
+		reader_fail(r, result);
+		return;
+	}
+	r->n_unfinished--;
+	history_release(later);
+	rc = reader_add_transaction(r, entry, &err);
+	history_release(entry);
+	if (rc < 0)
+		r->done(rc, err.text, r->arg);
+	else
+		reader_ask_version(r);
+}
+
+static void reader_ask_version(struct undo_reader *r)
+{
+	if (r->n_unfinished) {
+		const struct history_entry *later = r->unfinished[r->n_unfinished - 1];
+		CLEANUP(freep) char *key = xasprintf("%s%s", r->prefix, later->key);
+		const struct etcd_range_request range = {
+			.key = key, .key_len = strlen(key), .revision = later->revision - 1};
+
+		r->call = etcd_range(r->etcd, &range, &options, reader_on_version, r);
+		return;
+	}
+	if (r->n_readings) {
+		qsort(r->transactions, r->n_transactions, sizeof(*r->transactions),
+			revision_compare);
+		qsort(r->readings, r->n_readings, sizeof(*r->readings), reading_compare);
+	}
+	reader_ask_pages(r);
+}
+
+/* ---- life ---- */
+
+struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix)
+{
+	struct undo_reader *r = xmalloc(sizeof(*r));
+
+	*r = (struct undo_reader){
+		.etcd = etcd, .prefix = prefix, .at_once = READS_AT_ONCE, .page = PAGE};
 	return r;
+}
+
+void undo_reader_start(struct undo_reader *r, struct undo *undo, undo_read_fn *done, void *arg)
+{
+	r->undo = undo;
+	r->done = done;
+	r->arg = arg;
+	reader_ask_version(r);
 }
 
 void undo_reader_free(struct undo_reader *r)
 {
 	if (!r)
 		return;
-	etcd_watch_free(r->watch);
-	reader_drop_writes(r);
+	etcd_cancel(r->call);
+	for (size_t i = 0; i < r->n_unfinished; i++)
+		history_release(r->unfinished[i]);
+	for (size_t i = 0; i < r->n_readings; i++)
+		free(r->readings[i].prefix);
+	free(r->unfinished);
+	free(r->transactions);
+	free(r->readings);
+	free(r->cursor);
 	free(r);
 }

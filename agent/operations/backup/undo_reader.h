@@ -1,29 +1,40 @@
 /*
- * struct undo_reader: reads from etcd's former revisions what one command has written.
+ * struct undo_reader: reads from etcd's former revisions what some commands have written.
  *
- * Each transaction of a command puts its entry of history, behind the command's own keys (write/writer.h). A watch replays the
- * revisions from the entry's creation to its last change, and has the operations of a transaction in their order:
+ * Each transaction of a command puts its entry of history, with the objects that the command writes in it (write/writer.h).
+ * The entry as it was one revision earlier is that of the command's previous transaction:
  *
- *     revision 810   nodes/n1/…  nodes/n2/…  edits/A                        A has n1 and n2
- *     revision 811   nodes/n9/…  history/…                                  a failover
- *     revision 812   nodes/n7/…  edits/B  nodes/n3/…  edits/A  nodes/n8/…   A has n3; n8 has made a report
+ *     revision 810   edits/A: nodes/n1,nodes/n2
+ *     revision 811   a failover
+ *     revision 812   edits/B: nodes/n7    edits/A: nodes/n3    a report of n8
  *
- * So the cost depends on the command and on what etcd has written since, not on the size of the database.
+ * For A, the reader compares n1 and n2 at 809 and 810, and n3 at 811 and 812. So the cost depends on the command alone. A
+ * watch would be simpler, but etcd loads all later revisions for it, and answers nobody meanwhile.
+ *
+ * Entries before 0.7.0 name only the objects of the whole command. Its nodes are compared before the first transaction and
+ * after the last.
  */
 #ifndef BACKUP_UNDO_READER_H
 #define BACKUP_UNDO_READER_H
 
+#include "base/err.h"
+
+struct etcd;
 struct history_entry;
-struct member;
 struct undo;
 struct undo_reader;
 
-/* Called once, from the loop; it may free the reader. -ESTALE: etcd has compacted the revisions. */
+/* Called once, perhaps within undo_reader_start(); it may free the reader. -ESTALE: etcd has compacted the revisions. */
 typedef void undo_read_fn(int rc, const char *why, void *arg);
 
 /* The arguments must outlive the reader. */
-struct undo_reader *undo_reader_new(struct member *member, const struct history_entry *entry,
-	struct undo *undo, undo_read_fn *done, void *arg);
+struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix);
+/* Adds a command, in any order. -E2BIG: there are too many. */
+int undo_reader_add(
+	struct undo_reader *reader, struct history_entry *entry, struct err *err) MUST_CHECK;
+/* Gives their writes to undo_add(). */
+void undo_reader_start(
+	struct undo_reader *reader, struct undo *undo, undo_read_fn *done, void *arg);
 void undo_reader_free(struct undo_reader *reader); /* NULL is fine */
 
 #endif

@@ -5,7 +5,10 @@
  *     {"history":[{…},…],"more":true}             any number of these, oldest first
  *     {"history":[{…},…]}                         the last one; with "stale" if the copy may be old
  *
- * changes: the same for the changes of the database. "noderange" and "member" select some.
+ * changes: the same for the changes of the database. "noderange" and "member" select some. With "earlier":true, commands
+ * that only etcd's former revisions have precede the last frame, newest first, until there are "max" commands:
+ *
+ *     {"earlier":[{…},…],"more":true}
  *
  * The entries that exist when the command begins are sent in slices, so that the loop is never held up, and as fast
   * as the client reads.
@@ -26,6 +29,7 @@
 #include "model/keys.h"
 #include "record/change_filter.h"
 #include "record/history.h"
+#include "record/history_archive.h"
 
 /* For collecting entries; formatting them as text takes twice as long again. */
 #define SLICE (2 * USEC_PER_MSEC)
@@ -38,7 +42,9 @@ struct history_work {
 	json *stale; /* NULL: it is current */
 	struct change_filter filter;
 	const char *noderange; /* NULL: all changes */
-	int64_t max;
+	int64_t max, commands; /* to send, and sent */
+	bool earlier;
+	struct history_archive *archive; /* NULL: it is not read */
 };
 
 static void history_done(void *arg)
@@ -46,8 +52,67 @@ static void history_done(void *arg)
 	struct history_work *w = arg;
 
 	history_reader_free(w->reader);
+	history_archive_free(w->archive);
 	json_free(w->stale);
 	change_filter_done(&w->filter);
+}
+
+static void earlier_end(struct command *cmd, int rc, const char *why)
+{
+	json *frame = json_new_object_with("history", json_new_array());
+
+	if (rc < 0 && rc != -ESTALE)
+		json_set_str(frame, "incomplete", why);
+	command_reply(cmd, frame);
+}
+
+/* A frame is sent even if it is empty, so that the client does not time out during a long search. */
+static void earlier_step(struct command *cmd)
+{
+	struct history_work *w = cmd->work;
+	struct loop *loop = cmd->env->rt->loop;
+	const usec_t until = loop_now(loop) + SLICE;
+	struct history_entry *entry;
+	struct err err = {""};
+	json *frame, *list;
+	int rc = 1;
+
+	if (command_congested(cmd, earlier_step))
+		return;
+	frame = json_new_object_with("more", json_new_bool(true));
+	list = json_set(frame, "earlier", json_new_array());
+	for (unsigned n = 0; rc == 1 && n < FRAME_ENTRIES && loop_now(loop) < until; n++) {
+		rc = w->max && w->commands >= w->max
+			     ? 0
+			     : history_archive_next(w->archive, &entry, &err);
+		if (rc == 1 && change_filter_accepts(entry, &w->filter)) {
+			json_add(list, history_to_json(entry));
+			w->commands++;
+		}
+	}
+	api_request_reply(cmd->req, frame);
+	if (rc == 1)
+		command_later(cmd, earlier_step);
+	else if (rc != -EAGAIN)
+		earlier_end(cmd, rc, err.text);
+}
+
+static void earlier_on_ready(void *arg)
+{
+	command_later(arg, earlier_step);
+}
+
+static struct history_archive *earlier_open(struct command *cmd)
+{
+	const struct member_parts *parts = cmd->env->parts;
+	const struct history_archive_config config = {.etcd = member_etcd(parts->member),
+		.prefix = member_prefix(parts->member),
+		.first = 1,
+		.last = INT64_MAX,
+		.ready = earlier_on_ready,
+		.arg = cmd};
+
+	return history_archive_new(parts->history, &config);
 }
 
 /* Sends one frame, with the entries that one slice has collected. */
@@ -68,11 +133,13 @@ static void history_step(struct command *cmd)
 	do {
 		rc = history_reader_next(w->reader, &entry);
 		if (rc == 1) {
+			w->commands += text_eq(json_text(json_get(entry, "kind")),
+				history_kind_name(HISTORY_CHANGED));
 			json_add(list, entry);
 			n++;
 		}
 	} while (rc != 0 && n < FRAME_ENTRIES && loop_now(loop) < until);
-	if (rc == 0) {
+	if (rc == 0 && !w->archive) {
 		if (w->stale)
 			json_set(frame, "stale", TAKE(w->stale));
 		command_reply(cmd, frame);
@@ -83,7 +150,7 @@ static void history_step(struct command *cmd)
 		api_request_reply(cmd->req, frame);
 	else
 		json_free(frame);
-	command_later(cmd, history_step);
+	command_later(cmd, rc == 0 ? earlier_step : history_step);
 }
 
 static json *history_stale(const struct command_env *env)
@@ -164,6 +231,8 @@ static void changes_select(struct command *cmd)
 		w->reader = history_reader_new_changes(cmd->env->parts->history, (size_t)w->max,
 			change_filter_accepts, &w->filter);
 		w->stale = history_stale(cmd->env);
+		if (w->earlier && !w->stale)
+			w->archive = earlier_open(cmd);
 		command_later(cmd, history_step);
 	}
 }
@@ -175,6 +244,7 @@ void command_changes(struct command *cmd, const json *message)
 
 	cmd->ends_with_client = true;
 	if (history_parse_max(message, &w->max, &err) < 0 ||
+		json_bool_or(message, "earlier", false, &w->earlier, &err) < 0 ||
 		json_str_or(message, "noderange", NULL, &w->noderange, &err) < 0 ||
 		json_str_or(message, "member", NULL, &w->filter.member, &err) < 0)
 		command_fail(cmd, err.text);

@@ -49,8 +49,10 @@ struct history_entry *command_entry(
 		.actor = command_actor(cmd, actor),
 		.member = member,
 		.reason = reason};
+	struct history_entry *entry = history_entry_new(&spec);
 
-	return history_entry_new(&spec);
+	entry->session = api_request_peer(cmd->req)->session;
+	return entry;
 }
 
 static void command_on_recorded(struct command *cmd, int rc, const char *why, struct plan *plan)

@@ -591,12 +591,11 @@ static int decode_events(
 	json_foreach (item, array) {
 		struct etcd_event *event = &message->events[message->n_events];
 		const char *type;
-		const json *kv, *previous = json_at(item, "prev_kv");
+		const json *kv;
 
 		if (json_str_or(item, "type", "PUT", &type, err) < 0 ||
 			json_object(item, "kv", &kv, err) < 0 ||
-			decode_kv(&event->kv, kv, arena, err) < 0 ||
-			(previous && decode_kv(&event->previous, previous, arena, err) < 0))
+			decode_kv(&event->kv, kv, arena, err) < 0)
 			return err_wrap(err, -EPROTO, "events[%zu]", message->n_events);
 		event->deleted = text_eq(type, "DELETE");
 		if (!event->deleted && !text_eq(type, "PUT"))

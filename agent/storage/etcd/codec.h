@@ -150,8 +150,6 @@ void etcd_decode_error(struct etcd_error *ret, int status, const char *body, siz
 struct etcd_event {
 	bool deleted; /* then kv has only key and mod_revision */
 	struct etcd_kv kv;
-	struct etcd_kv
-		previous; /* if the watch asks for it; its key is NULL if there was none, or it is compacted */
 };
 
 struct etcd_watch_message {
@@ -178,15 +176,16 @@ struct etcd_range_request {
 	size_t key_len;
 	const void *end; /* first key behind the range */
 	size_t end_len;
-	int64_t limit;	  /* 0: all */
-	int64_t revision; /* 0: newest */
+	int64_t limit;		  /* 0: all */
+	int64_t revision;	  /* 0: newest */
+	int64_t min_mod_revision; /* older keys are left out */
 	bool keys_only;
 };
 
 int etcd_encode_range(struct buf *b, const struct etcd_range_request *request) MUST_CHECK;
 /* A stream with progress notifications; start_revision > 0. */
 int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void *end,
-	size_t end_len, int64_t start_revision, bool previous) MUST_CHECK;
+	size_t end_len, int64_t start_revision) MUST_CHECK;
 int etcd_encode_grant(struct buf *b, int64_t lease, int64_t ttl) MUST_CHECK;
 int etcd_encode_lease(struct buf *b, int64_t lease) MUST_CHECK; /* keepalive, revoke */
 int etcd_encode_authenticate(struct buf *b, const char *user, const char *password) MUST_CHECK;
@@ -194,6 +193,8 @@ int etcd_encode_authenticate(struct buf *b, const char *user, const char *passwo
 /* The first key after all keys that begin with prefix: the last byte below 0xff is incremented, the
  * bytes after it are removed. New, *ret_len bytes; "\0" (everything) for an empty prefix. */
 char *etcd_prefix_end(const void *prefix, size_t len, size_t *ret_len);
+/* The first key without a NUL after this one; new. */
+char *etcd_key_after(const char *key);
 
 /*
  * struct etcd_pages: splits the listing of a prefix into ranges, so that each page costs etcd time

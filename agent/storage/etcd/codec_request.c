@@ -57,13 +57,15 @@ int etcd_encode_range(struct buf *b, const struct etcd_range_request *r)
 		rc = add_i64(b, "limit", r->limit);
 	if (!rc)
 		rc = add_i64(b, "revision", r->revision);
+	if (!rc)
+		rc = add_i64(b, "min_mod_revision", r->min_mod_revision);
 	if (!rc && r->keys_only)
 		rc = buf_str(b, ",\"keys_only\":true");
 	return rc ? rc : buf_str(b, "}");
 }
 
 int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void *end,
-	size_t end_len, int64_t start_revision, bool previous)
+	size_t end_len, int64_t start_revision)
 {
 	int rc = buf_str(b, "{\"create_request\":{");
 
@@ -71,9 +73,12 @@ int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void
 		rc = codec_request_add_range(b, key, key_len, end, end_len);
 	if (!rc)
 		rc = add_i64(b, "start_revision", start_revision);
-	if (!rc && previous)
-		rc = buf_str(b, ",\"prev_kv\":true");
 	return rc ? rc : buf_str(b, ",\"progress_notify\":true}}");
+}
+
+char *etcd_key_after(const char *key)
+{
+	return xasprintf("%s\1", key);
 }
 
 int etcd_encode_grant(struct buf *b, int64_t lease, int64_t ttl)

@@ -279,6 +279,7 @@ static void sync_do_watch(struct etcd_sync *sync, const struct etcd_sync_action 
 
 	etcd_watch_free(sync->watch);
 	sync->watch = etcd_watch_new(sync->etcd, sync->prefix, action->revision, &ops, sync);
+	etcd_watch_limit_backlog(sync->watch, etcd_sync_core_backlog_max(&sync->core));
 }
 
 static void sync_do_check(struct etcd_sync *sync, const struct etcd_sync_action *action)

@@ -251,10 +251,9 @@ static void sync_core_on_page_failed(
 	sync_core_wait(core, now, true, input->reason);
 }
 
-/* True: a listing costs less than the backlog of the watch. */
-static bool sync_core_too_far_behind(const struct etcd_sync_core *core, int64_t behind)
+int64_t etcd_sync_core_backlog_max(const struct etcd_sync_core *core)
 {
-	return core->resumed && behind > MAX(ETCD_SYNC_BEHIND, core->keys / ETCD_SYNC_CHANGES);
+	return core->resumed ? MAX(ETCD_SYNC_BEHIND, core->keys / ETCD_SYNC_CHANGES) : 0;
 }
 
 static void sync_core_on_created(
@@ -265,7 +264,7 @@ static void sync_core_on_created(
 
 	if (core->state != ETCD_SYNC_OPENING)
 		return;
-	if (sync_core_too_far_behind(core, behind)) {
+	if (core->resumed && behind > etcd_sync_core_backlog_max(core)) {
 		snprintf(text, sizeof(text),
 			"%" PRId64 " revisions behind, so reading all keys is faster", behind);
 		sync_core_list_again(core, now, text);

@@ -168,6 +168,8 @@ void etcd_sync_core_init(struct etcd_sync_core *core, usec_t now, usec_t silence
 	int64_t known, uint64_t seed);
 void etcd_sync_core_input(
 	struct etcd_sync_core *core, usec_t now, const struct etcd_sync_input *input);
+/* If the watch is more revisions behind than this, a listing costs less. 0: there is no limit. */
+int64_t etcd_sync_core_backlog_max(const struct etcd_sync_core *core);
 /* Takes the next action. Call it after each input until it returns false. */
 bool etcd_sync_core_next(struct etcd_sync_core *core, struct etcd_sync_action *ret);
 

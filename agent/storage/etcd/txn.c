@@ -213,16 +213,16 @@ void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const char *key
 
 /* more: further fields, as JSON; NULL: none. */
 static void txn_add_range(struct etcd_txn *txn, enum etcd_branch branch, const char *request,
-	const char *key, bool prefix, const char *more)
+	const char *key, const char *prefix, const char *more)
 {
 	struct part *part = &txn->branch[branch];
 
-	if (!txn_admit(txn, part, key, prefix ? strlen(key) : 0))
+	if (!txn_admit(txn, part, key, prefix ? strlen(prefix) : 0))
 		return;
 	txn_note(txn, buf_printf(&part->json, "{\"%s\":{", request));
 	txn_add_b64(txn, part, "key", key, strlen(key));
 	if (prefix)
-		add_prefix_end(txn, part, key);
+		add_prefix_end(txn, part, prefix);
 	if (more)
 		txn_note(txn, buf_str(&part->json, more));
 	txn_note(txn, buf_str(&part->json, "}}"));
@@ -231,23 +231,33 @@ static void txn_add_range(struct etcd_txn *txn, enum etcd_branch branch, const c
 void etcd_txn_delete(struct etcd_txn *txn, enum etcd_branch branch, const char *key)
 {
 	txn->writes = true;
-	txn_add_range(txn, branch, "request_delete_range", key, false, NULL);
+	txn_add_range(txn, branch, "request_delete_range", key, NULL, NULL);
 }
 
 void etcd_txn_delete_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix)
 {
 	txn->writes = true;
-	txn_add_range(txn, branch, "request_delete_range", prefix, true, NULL);
+	txn_add_range(txn, branch, "request_delete_range", prefix, prefix, NULL);
 }
 
 void etcd_txn_get(struct etcd_txn *txn, enum etcd_branch branch, const char *key)
 {
-	txn_add_range(txn, branch, "request_range", key, false, NULL);
+	txn_add_range(txn, branch, "request_range", key, NULL, NULL);
 }
 
 void etcd_txn_get_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix)
 {
-	txn_add_range(txn, branch, "request_range", prefix, true, NULL);
+	txn_add_range(txn, branch, "request_range", prefix, prefix, NULL);
+}
+
+void etcd_txn_get_page(struct etcd_txn *txn, const char *prefix, const char *first,
+	int64_t revision, int64_t limit)
+{
+	char more[80];
+
+	snprintf(more, sizeof(more), ",\"revision\":\"%" PRId64 "\",\"limit\":\"%" PRId64 "\"",
+		revision, limit);
+	txn_add_range(txn, ETCD_THEN, "request_range", first, prefix, more);
 }
 
 void etcd_txn_count(
@@ -257,7 +267,7 @@ void etcd_txn_count(
 
 	/* etcd takes revision 0 for the newest one */
 	snprintf(more, sizeof(more), ",\"count_only\":true,\"revision\":\"%" PRId64 "\"", revision);
-	txn_add_range(txn, branch, "request_range", prefix, true,
+	txn_add_range(txn, branch, "request_range", prefix, prefix,
 		revision ? more : ",\"count_only\":true");
 }
 

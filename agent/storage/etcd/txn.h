@@ -76,6 +76,9 @@ void etcd_txn_delete(struct etcd_txn *txn, enum etcd_branch branch, const char *
 void etcd_txn_delete_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix);
 void etcd_txn_get(struct etcd_txn *txn, enum etcd_branch branch, const char *key);
 void etcd_txn_get_prefix(struct etcd_txn *txn, enum etcd_branch branch, const char *prefix);
+/* Reads up to `limit` keys below prefix, from `first` on, as they were at that revision. It is an operation of ETCD_THEN. */
+void etcd_txn_get_page(struct etcd_txn *txn, const char *prefix, const char *first,
+	int64_t revision, int64_t limit);
 /* Reads the number of keys below prefix at that revision (0: now), without the keys. */
 void etcd_txn_count(
 	struct etcd_txn *txn, enum etcd_branch branch, const char *prefix, int64_t revision);

@@ -42,7 +42,7 @@ struct expectation {
 struct etcd_watch {
 	struct etcd *etcd;
 	char *prefix;
-	int64_t start;
+	int64_t start, backlog_max;
 	struct etcd_watch_ops ops;
 	void *arg;
 
@@ -455,8 +455,8 @@ static void watch_open_stream(struct etcd_watch *watch)
 	size_t end_len;
 	CLEANUP(freep)
 	char *last = etcd_prefix_end(watch->prefix, strlen(watch->prefix), &end_len);
-	int rc = etcd_encode_watch(&body, watch->prefix, strlen(watch->prefix), last, end_len,
-		watch->start, watch->ops.previous);
+	int rc = etcd_encode_watch(
+		&body, watch->prefix, strlen(watch->prefix), last, end_len, watch->start);
 	struct etcd_http what = {
 		.path = "/watch",
 		.body = body.data,
@@ -483,12 +483,21 @@ static void watch_open_stream(struct etcd_watch *watch)
 static void watch_on_ready(int rc, void *arg)
 {
 	struct etcd_watch *watch = arg;
+	/* An endpoint that is new, or has failed, becomes ready by a read, so this is recent. */
+	const int64_t head = watch->etcd->guard.revision;
 
 	watch->ready = rc == 0;
-	if (rc == 0)
-		watch_open_stream(watch);
-	else
+	if (rc < 0)
 		watch_end_with_error(watch, &watch->endpoint->error);
+	else if (watch->backlog_max && head - watch->start >= watch->backlog_max)
+		watch->ops.created(head, watch->arg);
+	else
+		watch_open_stream(watch);
+}
+
+void etcd_watch_limit_backlog(struct etcd_watch *watch, int64_t revisions)
+{
+	watch->backlog_max = revisions;
 }
 
 static void watch_on_start(void *arg)

@@ -39,7 +39,6 @@ struct etcd_watch_ops {
 	void (*event)(const struct etcd_event *event, void *arg);
 	void (*batch)(int64_t revision, void *arg);
 	void (*ended)(enum etcd_watch_end why, const char *text, void *arg);
-	bool previous; /* events have the former value of their key */
 };
 
 /* Watches every key that begins with prefix, from start_revision (> 0). */
@@ -53,6 +52,9 @@ DEFINE_CLEANUP(struct etcd_watch *, etcd_watch_free)
  * each event or part of one that arrives, but not with etcd's progress notifications, which a
  * member that is cut off sends too. */
 void etcd_watch_expect(struct etcd_watch *watch, int64_t revision, usec_t within);
+/* Call it right after etcd_watch_new(). If etcd is known to be more than `revisions` ahead, it is not asked, because it would load
+ * all of them at once. `created` is then called with the head, and has to free the watch. 0: no limit. */
+void etcd_watch_limit_backlog(struct etcd_watch *watch, int64_t revisions);
 /* Ignores what the watch sends up to that revision. `batch` is not called for it. */
 void etcd_watch_skip(struct etcd_watch *watch, int64_t revision);
 /* Holds a created watch: neither events nor the end are delivered until hold is false. */

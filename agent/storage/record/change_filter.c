@@ -108,35 +108,41 @@ int change_filter_select(
 }
 
 /* An item without brackets is a name, even if it looks like a range. */
-static bool filter_has_item(struct change_filter *f, const char *item, size_t len)
+static bool item_any(const char *item, size_t len, change_name_fn *fn, void *arg)
 {
 	CLEANUP(freep) char *text = xstrndup(item, len);
 	struct noderange_names names = {.n = 0};
-	uint32_t number;
 	bool found = false;
 
-	if (text_eq(text, "...") || text_eq(text, DB_EVERYTHING))
-		return true;
 	if (!strchr(text, '[') || noderange_expand(text, &names, NULL) < 0)
-		return noderange_list_find(&f->names, text, len, &number);
+		return fn(text, arg);
 	for (size_t i = 0; i < names.n && !found; i++)
-		found = noderange_list_find(&f->names, names.at[i], strlen(names.at[i]), &number);
+		found = fn(names.at[i], arg);
 	noderange_names_done(&names);
 	return found;
 }
 
-static bool filter_has_any(struct change_filter *f, const char *list)
+bool change_list_any(const char *list, change_name_fn *fn, void *arg)
 {
 	while (list && *list) {
 		size_t len = 0;
 
 		for (bool bracket = false; list[len] && (bracket || list[len] != ','); len++)
 			bracket = list[len] == '[' || (bracket && list[len] != ']');
-		if (filter_has_item(f, list, len))
+		if (item_any(list, len, fn, arg))
 			return true;
 		list += len + (list[len] == ',');
 	}
 	return false;
+}
+
+static bool filter_has(const char *name, void *arg)
+{
+	struct change_filter *f = arg;
+	uint32_t number;
+
+	return text_eq(name, "...") || text_eq(name, DB_EVERYTHING) ||
+	       noderange_list_find(&f->names, name, strlen(name), &number);
 }
 
 bool change_filter_accepts(const struct history_entry *e, void *arg)
@@ -146,8 +152,8 @@ bool change_filter_accepts(const struct history_entry *e, void *arg)
 	if (f->member && !text_eq(f->member, *e->origin ? e->origin : e->by))
 		return false;
 	return !f->by_name || e->kind == HISTORY_RESTORED ||
-	       filter_has_any(f, e->lists[HISTORY_GROUPS]) ||
-	       filter_has_any(f, e->lists[HISTORY_NEW_GROUPS]) ||
-	       filter_has_any(f, e->lists[HISTORY_NODES]) ||
-	       filter_has_any(f, e->lists[HISTORY_NEW_NODES]);
+	       change_list_any(e->lists[HISTORY_GROUPS], filter_has, f) ||
+	       change_list_any(e->lists[HISTORY_NEW_GROUPS], filter_has, f) ||
+	       change_list_any(e->lists[HISTORY_NODES], filter_has, f) ||
+	       change_list_any(e->lists[HISTORY_NEW_NODES], filter_has, f);
 }

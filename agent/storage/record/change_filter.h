@@ -39,4 +39,8 @@ int change_filter_select(struct change_filter *filter, const struct db *db, cons
 bool change_filter_accepts(const struct history_entry *entry, void *filter);
 void change_filter_done(struct change_filter *filter);
 
+/* Calls fn with each name in a list of an entry, until it returns true. Returns whether it did. list may be NULL. */
+typedef bool change_name_fn(const char *name, void *arg);
+bool change_list_any(const char *list, change_name_fn *fn, void *arg);
+
 #endif

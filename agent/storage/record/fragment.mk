@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/change_filter.c %D%/change_filter.h \
 	%D%/etcd_records.c %D%/etcd_records.h \
 	%D%/history.c %D%/history.h \
+	%D%/history_archive.c %D%/history_archive.h \
 	%D%/history_entry.c \
 	%D%/history_reader.c \
 	%D%/keyitem.c %D%/keyitem.h \

@@ -323,20 +323,10 @@ static int history_take(struct history *h, const char *path, const struct etcd_k
 		}
 		history_drop(h, i);
 	}
-	if (strlen(path) >= HISTORY_KEY_MAX)
-		return err_set(
-			err, -EINVAL, "the key is longer than %d bytes", HISTORY_KEY_MAX - 1);
-	entry = xcalloc(1, sizeof(*entry));
-	rc = history_decode(entry, kv->value, kv->value_len, err);
-	if (rc < 0) {
-		free(entry);
+	rc = history_entry_read(&entry, path, kv, err);
+	if (rc < 0)
 		return rc;
-	}
-	memcpy(entry->key, path, strlen(path) + 1);
-	entry->revision = kv->mod_revision;
-	entry->created = kv->create_revision;
 	entry->listed = true;
-	entry->users = 1;
 	history_insert(h, entry);
 	history_note_moved(h, entry, history_happened_at(h, entry, now, wall));
 	return 0;

@@ -121,8 +121,10 @@ struct history_entry {
 	char *lists[HISTORY_LISTS]; /* NULL: empty */
 	struct history_entry *
 		with; /* of a removal that is to be written: its HISTORY_CHANGED, held; NULL: none */
-	int64_t undoes; /* of an undo: the revision of the entry that it takes back */
-	int64_t began;	/* of a restore: it has written nothing up to this revision */
+	char *objects; /* of a command, in this transaction: "nodes/n1,groups/g". NULL: it is older than 0.7.0 */
+	int64_t session; /* of the command on its server, as of getsid(2); 0: unknown */
+	int64_t undoes;	 /* of an undo: the revision of the entry that it takes back */
+	int64_t began;	 /* of a restore: it has written nothing up to this revision */
 	/* Of a failover: all former managers were shut down, so no hold-down begins. Of HISTORY_OFFLINE: the member was shut
 	 * down or drained. */
 	bool planned;
@@ -203,6 +205,9 @@ char *history_encode(const struct history_entry *entry);
 /* Sets all members of *ret but key and revision. Release it with history_entry_done(). */
 int history_decode(
 	struct history_entry *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+/* The whole entry at this path, for history_release(). */
+int history_entry_read(struct history_entry **ret, const char *path, const struct etcd_kv *kv,
+	struct err *err) MUST_CHECK;
 /* Returns an entry, or several merged ones, as JSON for a reply. */
 json *history_to_json(const struct history_entry *entry);
 

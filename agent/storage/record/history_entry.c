@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "etcd/codec.h"
 #include "model/keys.h"
 #include "wire/fields.h"
 #include "wire/history_sentence.h"
@@ -79,6 +80,7 @@ void history_entry_done(struct history_entry *entry)
 {
 	free(TAKE(entry->reason));
 	free(TAKE(entry->noderange));
+	free(TAKE(entry->objects));
 	free(TAKE(entry->counts));
 	entry->n_counts = 0;
 	for (size_t i = 0; i < HISTORY_LISTS; i++)
@@ -177,6 +179,10 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 	history_entry_set_ascii(object, "batch", e->batch);
 	if (e->planned)
 		json_set_bool(object, "planned", true);
+	if (e->objects)
+		json_set_str(object, "objects", e->objects);
+	if (e->session)
+		json_set_i64(object, "session", e->session);
 	if (e->began)
 		json_set_i64(object, "began", e->began);
 	history_entry_set_moves(object, e);
@@ -238,6 +244,7 @@ static const struct field entry_fields[] = {
 	FIELD(struct history_entry, fence, "fence", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, began, "began", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, undoes, "undoes", FIELD_COUNT64, FIELD_OPTIONAL),
+	FIELD(struct history_entry, session, "session", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, planned, "planned", FIELD_BOOL, FIELD_OPTIONAL),
 	{NULL},
 };
@@ -371,6 +378,27 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 		history_entry_done(&e);
 		return -EINVAL;
 	}
+	e.objects = xstrdup_null(json_text(json_get(object, "objects")));
 	*ret = e;
+	return 0;
+}
+
+int history_entry_read(
+	struct history_entry **ret, const char *path, const struct etcd_kv *kv, struct err *err)
+{
+	struct history_entry entry;
+	int rc;
+
+	if (strlen(path) >= HISTORY_KEY_MAX)
+		return err_set(
+			err, -EINVAL, "the key is longer than %d bytes", HISTORY_KEY_MAX - 1);
+	rc = history_decode(&entry, kv->value, kv->value_len, err);
+	if (rc < 0)
+		return rc;
+	memcpy(entry.key, path, strlen(path) + 1);
+	entry.revision = kv->mod_revision;
+	entry.created = kv->create_revision;
+	entry.users = 1;
+	*ret = xmemdup(&entry, sizeof(entry));
 	return 0;
 }

@@ -20,6 +20,7 @@
 #include "io/loop.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "noderange/noderange_list.h"
 #include "plan/plan.h"
 #include "record/history.h"
 #include "write/numbers.h"
@@ -108,6 +109,8 @@ struct writer {
 
 /* An entry of history without moves, with its key. */
 #define ENTRY_BYTES ((size_t)24 << 10)
+/* What a unit adds to it: a rename has two names. */
+#define OBJECTS_BYTES ((size_t)2 * 264)
 /* Compares or operations of a unit that fit into an ordinary transaction beside those of the writer. */
 #define NARROW_MAX 112
 _Static_assert(PLAN_UNIT_OPS_MAX + ETCD_TXN_OPS_MAX - NARROW_MAX <= ETCD_TXN_WIDE_MAX,
@@ -286,6 +289,8 @@ static int writer_batch_add(struct writer_batch *batch, struct value_encoder *en
 		etcd_txn_widen(batch->txn);
 	if (batch->first)
 		bytes += 2 * (strlen(prefix) + strlen(batch->first));
+	if (history)
+		bytes += (batch->n + 1) * OBJECTS_BYTES;
 	if (!etcd_txn_fits(batch->txn,
 		    unit->n_compares + (batch->first != NULL) + WRITER_SLOT_COMPARES + sealed,
 		    unit->n_ops + WRITER_SLOT_OPS + history, bytes + history * ENTRY_BYTES)) {
@@ -352,7 +357,7 @@ static bool writer_batch_takes(
 		batch->closed |= !independent;
 		return true;
 	}
-	/* An undo takes all writes between two entries of history for those of the second one's command. */
+	/* An undo of 0.6.0 takes all writes between two entries of history for those of the second one's command. */
 	if (plan_history(plan) && !plan_history(batch->parts[batch->n_parts - 1].job->plan))
 		return false;
 	for (size_t i = 0; i < batch->n && independent; i++)
@@ -822,10 +827,41 @@ static struct history_entry *writer_job_new_removal(const struct writer_job *job
 	return e;
 }
 
-/* Takes a copy, because the maker of the entry need not know this member's name. */
-static void writer_job_put_entry(
-	const struct writer_job *job, struct writer_batch *batch, struct history_entry entry)
+/* Lists the nodes and groups that the units write, for an undo. No other part of the transaction writes them. */
+static void writer_part_list_objects(const struct writer_part *part, struct buf *list)
 {
+	CLEANUP(noderange_list_done) struct noderange_list listed = {0};
+	uint32_t number;
+
+	for (size_t i = 0; i < part->n; i++) {
+		for (size_t k = 0; k < part->units[i]->n_ops; k++) {
+			const char *key = part->units[i]->ops[k].key;
+			const char *end = db_is_ours(key, strlen(key))
+						  ? strchr(strchr(key, '/') + 1, '/')
+						  : NULL;
+			const size_t n = listed.n;
+
+			if (end &&
+				noderange_list_add(&listed, key, (size_t)(end - key), &number) ==
+					0 &&
+				number == n)
+				(void)!buf_printf(
+					list, "%s%.*s", n ? "," : "", (int)(end - key), key);
+		}
+	}
+}
+
+/* Takes a copy, because the maker of the entry need not know this member's name. */
+static void writer_job_put_entry(const struct writer_job *job, struct writer_batch *batch,
+	const struct writer_part *part, struct history_entry entry)
+{
+	struct buf list = BUF_INIT(ETCD_TXN_BYTES_MAX);
+	CLEANUP(freep) char *objects = NULL;
+
+	if (entry.kind == HISTORY_CHANGED) {
+		writer_part_list_objects(part, &list);
+		entry.objects = objects = buf_take(&list);
+	}
 	snprintf(entry.by, sizeof(entry.by), "%s", job->writer->config.identity->name);
 	history_put(batch->txn, job->writer->prefix, &entry);
 }
@@ -837,7 +873,7 @@ static void writer_job_put_history(
 	struct history_entry entry = *plan_history(job->plan);
 
 	if (entry.with)
-		writer_job_put_entry(job, batch, *entry.with);
+		writer_job_put_entry(job, batch, part, *entry.with);
 	if (entry.kind == HISTORY_REMOVED) {
 		if (!*removal)
 			*removal = writer_job_new_removal(job);
@@ -845,7 +881,7 @@ static void writer_job_put_history(
 		entry = **removal;
 		entry.nodes += (int64_t)part->n;
 	}
-	writer_job_put_entry(job, batch, entry);
+	writer_job_put_entry(job, batch, part, entry);
 }
 
 static void writer_job_on_numbers(int rc, const char *why, int64_t first, void *arg)

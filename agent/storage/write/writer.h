@@ -14,7 +14,7 @@
  *    would not be enough: an equal value may be somebody else's, and a missing one may have been deleted.
  *  - -EINPROGRESS, the outcome is unknown, is reported only if the writer gives up while it is uncertain.
  *
- * Each transaction of a plan that has an entry of history (plan_set_history()) writes that entry, too. A removal of
+ * Each transaction of a plan that has an entry of history (plan_set_history()) writes that entry, too, with its objects. A removal of
  * nodes gets one entry for each slot instead, which counts the nodes that the slot has removed.
  *
  * After a failed compare the units of the transaction are computed anew once the copy has reached the revision of the

@@ -140,3 +140,11 @@ def test_the_installers_of_a_lost_server_are_named_until_they_are_dealt_with(sit
             mgt1.run("nodeattrib a2,a3 deployment.apiarmed=once")
         wait_no_finding(mgt1, "install_moved")
         wait_recorded(site, server)
+
+
+def test_an_undo_gives_only_diskless_nodes_their_profile_back(site):
+    site.run("nodedefine d1 deployment.pendingprofile=image")
+    site.run("nodedefine d2 deployment.pendingprofile=clone")
+    site.run("nodeattrib d1-d2 deployment.pendingprofile=tiny deployment.apiarmed=once")
+    assert "To deploy the former profile: nodedeploy 'd2' -n clone\n" in site.agents[0].collective("undo").err
+    assert [site.stored(node, "deployment.pendingprofile") for node in ("d1", "d2")] == ["image", ""]

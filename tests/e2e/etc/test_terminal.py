@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from harness.confluent_machine import Room, Server
+from harness.confluent_machine import Room
 from harness.confluent_steps import repeat
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow, pytest.mark.needs("tcsh")]
@@ -20,8 +20,10 @@ LINES = ("nodeattrib n1 --b location.u", "nodeattrib -m 5 n1 location.u=2", "nod
 @pytest.fixture(name="server")
 def make_server():
     room = Room()
+    room.NAMES = ["mgt1"]
     try:
-        server = room.servers["mgt1"] = Server(room, "mgt1").wait()
+        room.boot_servers()
+        server = room.servers["mgt1"]
         server.shell("systemctl enable --now confluent")
         repeat(server, "nodedefine n1-n2 location.u=1")
         server.install_agent()
@@ -50,7 +52,7 @@ def test_typed_commands_are_ours_while_the_agent_serves(server):
     server.shell("sed -i s,/run/,/cache/, /etc/confluent/service.cfg; chown confluent: /etc/confluent/service.cfg")
 
     assert is_ours(server, "bash", "collective hardware enable --yes >/dev/null </dev/null")
-    repeat(server, "curl -sI --unix-socket /var/cache/confluent/httpapi http://localhost/ | grep 401")
+    repeat(server, "curl -si --unix-socket /var/cache/confluent/httpapi http://localhost/ | grep 401")
     for shell, opt_out in zip(SHELLS, ("export COLLECTIVE_COMMANDS=confluent", "setenv COLLECTIVE_COMMANDS confluent")):
         assert is_ours(server, shell) and not is_ours(server, shell, opt_out)
         assert "--json" not in server.terminal("sh -c 'nodelist --help'", shell)

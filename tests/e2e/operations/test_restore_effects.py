@@ -55,6 +55,18 @@ def test_locks_hold_and_the_other_effects_are_named(members, tmp_path, kind):
     assert collective(mgt1, "restore", backup, "--merge").out == "restored 0 nodes and 0 groups\n"
 
 
+def test_a_removed_node_returns_armed_only_after_a_question(members, tmp_path):
+    mgt1 = members[0]
+    backup = install(mgt1, tmp_path)
+    mgt1.run("noderemove n4")
+    for reply, end, status in ((b"yesterday\n", b"Aborting", 1), (b"yes\n", b"restored 1 node", 0)):
+        assert "n4" not in mgt1.run("nodelist")
+        pid, terminal = at_terminal(mgt1, backup, "--only", "n4")
+        assert b"n4: created, and armed" in read_until(terminal, b"Continue (y/n)? ")
+        os.write(terminal, reply)
+        assert finish(pid, terminal, end) == (status, False)
+
+
 @pytest.mark.parametrize("options", ["--merge", "--replace", "--only n1-n4"])
 def test_arming_is_confirmed_at_a_terminal(members, tmp_path, options):
     mgt1 = members[0]

@@ -1,6 +1,7 @@
 """collective undo takes one command back, and nothing else."""
 
 import concurrent.futures
+import hashlib
 import json
 import os
 import random
@@ -14,6 +15,7 @@ from harness.backup import change_key, collective, load
 from harness.hosting import External, Migrating
 from harness.httpproxy import HttpProxy
 from harness.installer import together
+from harness.released import use_released
 from harness.terminal import finish, on_terminal, read_until
 from harness.users import ask
 from harness.wait import wait_until
@@ -36,10 +38,14 @@ def make_site(shared):
     shared.etcd.delete_prefix(shared.key("nodes/"))
     shared.etcd.delete_prefix(shared.key("groups/"))
     wait_until(lambda: shared.run("nodegrouplist") == "everything\n" and not shared.run("nodelist"), 30, "no nodes")
-    shared.run("nodegroupdefine compute bmc={node}-bmc bmcpass=of-the-group")
-    shared.run("nodegroupdefine rack1 location.rack=1")
-    shared.run("nodedefine n1-n4 groups=rack1,compute info.note={{braces}} location.u={n1} bmcuser=admin")
+    furnish(shared)
     return shared
+
+
+def furnish(site):
+    site.run("nodegroupdefine compute bmc={node}-bmc bmcpass=of-the-group")
+    site.run("nodegroupdefine rack1 location.rack=1")
+    site.run("nodedefine n1-n4 groups=rack1,compute info.note={{braces}} location.u={n1} bmcuser=admin")
 
 
 def keys(site):
@@ -56,8 +62,8 @@ def undo(site, *arguments, rc=0):
 
 
 def latest(site):
-    """The label of root's latest command."""
-    return json.loads(site.agents[0].collective("undo", "--dry-run", "--json").out)["command"]["label"]
+    """The revision of the latest command."""
+    return site.agents[0].ask("changes", max=1)["history"][-1]["revision"]
 
 
 def revision_of(site, word, *options):
@@ -79,7 +85,7 @@ def test_removed_nodes_come_back_at_a_terminal(site):
     wait_until(lambda: not site.run("nodelist"), 30, "the removal")
     revision = latest(site)
     assert finish(pid, terminal, f"To undo: collective undo {revision}".encode())[0] == 0
-    for typed, status, result in ((b"\n", 1, b"Nothing was changed"), (b"y\n", 0, b"4 nodes are back; to redo: ")):
+    for typed, status, result in ((b"\n", 1, b"Nothing was changed"), (b"Yes\n", 0, b"4 nodes are back; to redo: ")):
         assert not site.stored("n1", "groups")
         pid, terminal = type_at(site.agents[1], "collective", "undo")
         assert re.fullmatch(rf"rev {revision}, \d+ s ago, by root on mgt1: n\[1:4\] removed\r\n"
@@ -251,7 +257,7 @@ def test_secrets_outlast_a_rekey(new_site, each_etcd):
         site.run(line)
         labels.append(latest(site))
     collective(first, "rekey")
-    undo(site)
+    undo(site, labels[-1])
     wait_until(lambda: first.ask("rekey", query=True)["stage"] == "idle", 60, "the former key to be retired")
     change_key(first)
     for label in labels[:-1]:
@@ -260,35 +266,121 @@ def test_secrets_outlast_a_rekey(new_site, each_etcd):
         (f"n{number}", "old") for number in range(1, 5)]
 
 
+def test_a_node_that_no_answer_of_etcd_holds_comes_back(site):
+    for number in range(14):
+        site.agents[0].request("update", "/nodes/n1/attributes/current", {f"custom.a{number}": "x" * 250000})
+    before = keys(site)
+    site.run("noderemove n1-n2")
+    assert "2 nodes are back" in undo(site).out and keys(site) == before
+
+
+def loop(site, commands):
+    """That many commands, of which some share a transaction."""
+    def run(node):
+        for number in range(commands // 4):
+            site.agents[0].request("update", f"/nodes/{node}/attributes/current", {"location.u": str(number)})
+    together(run, ["n1", "n2", "n3", "n4"])
+
+
+def changes(site, *words):
+    return collective(site.agents[-1], "history", "--changes", *words).out.splitlines()
+
+
+@pytest.mark.essential
+@pytest.mark.takes(40)
+def test_a_long_loop_hides_no_command_and_is_undone_as_one(new_site):
+    site = new_site(confluent=None)
+    first, = site.grown(1)
+    site.run("nodedefine n1-n4,gpu1-gpu200 bmcpass=kept")
+    before = keys(site)
+    site.run("noderemove gpu1-gpu200")
+    removal = int(latest(site))
+    loop(site, 2400)
+    with first.session() as session:
+        session.send({"operation": "update", "path": "/nodes/n1/attributes/current", "for": "confluent",
+                      "parameters": {"deployment.state": "booted"}})
+        session.answer()
+    site.run("nodegroupdefine late nodes=n1")
+    span = f"{removal + 1}-{latest(site)}"
+    assert len(site.etcd.list(site.key("edits/"))) < 1200
+    revisions = [int(line.split()[3]) for line in changes(site, "-n", "0")]
+    assert len(revisions) == 2403 and revisions == sorted(revisions) and len(changes(site, "-n", "1500")) == 1500
+    assert [line.split()[3] for line in changes(site, "gpu7", "-n", "1")] == [str(removal)]
+    assert "has no command" in undo(site, str(removal - 1), rc=1).err
+    assert "200 nodes are back" in undo(site, str(removal)).out
+
+    after = keys(site)
+    assert "by root on mgt1: 2401 commands" in undo(site, span, "--dry-run", rc=3).out
+    redo = json.loads(undo(site, span, "--json").out)["redo"]
+    assert keys(site) == before | {site.key("nodes/n1/deployment.state"): "booted"}
+    assert "undone already" in undo(site, span).out
+    undo(site, redo)
+    assert keys(site) == after
+    site.etcd.compact(int(redo))
+    assert "etcd has compacted" in undo(site, span, rc=1).err and 1000 <= len(changes(site, "-n", "0")) < 1200
+
+
+def test_a_range_with_tangled_renames_is_undone_in_the_parts_that_it_names(site):
+    before = keys(site)
+    site.run("noderename n2 m2")
+    older = latest(site)
+    site.run("noderename n1 n2")
+    undo(site, re.search(r"first undo (\S+),", undo(site, f"{older}-{latest(site)}", rc=1).err)[1])
+    undo(site, older)
+    assert keys(site) == before
+
+
+def test_a_plain_undo_does_not_guess(new_site):
+    site = new_site(confluent=None)
+    mgt1, mgt2 = site.grown(2)
+    site.run("nodedefine n1-n4")
+    site.run("noderemove n1")
+    removal = rf"\nrev {latest(site)}, \d+ s ago, by root on mgt1: n1 removed\n"
+    collective(mgt1, "drain", "mgt2")
+    refusal = collective(mgt1, "undo", rc=1).err
+    assert "run collective undrain" in refusal and re.search(removal, refusal)
+    mgt2.run("nodeattrib n2 bmcpass=new")
+    refusal = collective(mgt1, "undo", rc=1).err
+    assert "by root on mgt2: n2 " in refusal and re.search(removal, refusal)
+    assert secret(site, "n2") == "new" and not site.stored("n1", "groups")
+
+
 @pytest.mark.takes(15)
-def test_a_broken_watch_is_resumed(new_site):
+def test_nothing_watches_from_far_behind(new_site):
+    """etcd would load all later revisions at once."""
     site = new_site(etcd=External(), confluent=None)
     site.net.kind = HttpProxy
     first, = site.grown(1)
-    site.run("nodedefine n[1:1000] info.note=" + "x" * 2000)
-    before = keys(site)
-    site.run("noderemove everything")
-    starts, cuts = [], []
+    site.run("nodedefine n1")
+    site.saved([first])
+    first.term()
+    together(lambda key: [site.etcd.put(key, "x") for _ in range(150)], [f"/other/{n}" for n in range(8)])
+    starts = []
 
     def on_request(_, connection, __, body):
-        if connection.watch and b"prev_kv" in body:
+        if connection.watch:
             starts.append(int(json.loads(body)["create_request"]["start_revision"]))
-            connection.note = cuts.pop(0) if cuts else None
 
-    def on_answer(_, connection, data):
-        if connection.note is not None:
-            left, ending = connection.note
-            if len(data) > left:
-                raise ending
-            connection.note = left - len(data), ending
+    first.proxies[0].on_request = on_request
+    site.settled([first.start()])
+    assert "1 node is removed" in undo(site).out
+    assert min(starts) > 1200
 
-    first.proxies[0].on_request, first.proxies[0].on_answer = on_request, on_answer
-    cuts[:] = [(1000, ConnectionResetError)] * 100
-    assert "nothing was changed" in undo(site, rc=1).err and not site.stored("n1", "groups")
-    # The third watch starts later only if the agent has received what the second one carried.
-    starts[:], cuts[:] = [], [(0, ConnectionResetError), (2_500_000, EOFError)]
-    assert "1000 nodes are back" in undo(site).out and keys(site) == before
-    assert len(starts) == 3 and starts[0] == starts[1] < starts[2]
+
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("release", ["0.4.0", pytest.param("0.5.0", marks=pytest.mark.slow), "0.6.0"])
+def test_commands_of_a_former_release_are_undone(new_site, release):
+    site = new_site(etcd=External(), confluent=None)
+    old = use_released(site.agent("mgt1", start=False, name="mgt1"), release=release).start()
+    site.settled([old, site.add(old, "mgt2")])
+    furnish(site)
+    # Their names do not fit into an entry.
+    site.run("nodedefine " + ",".join(f"x{hashlib.md5(bytes([n])).hexdigest()}x" for n in range(200)), "groups=compute")
+    before = keys(site)
+    for line in (*COMMANDS, "noderemove compute"):
+        site.run(line)
+        undo(site)
+        assert keys(site) == before, line
 
 
 def test_a_compacted_revision_names_a_snapshot(new_site):

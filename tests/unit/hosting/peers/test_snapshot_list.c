@@ -71,6 +71,36 @@ START_TEST(a_name_has_the_time_and_the_revision)
 }
 END_TEST
 
+static void put_sized(const char *name)
+{
+	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	ck_assert(ftruncate(fd, 100) == 0 && close(fd) == 0);
+}
+
+START_TEST(the_oldest_give_way_when_all_are_too_large)
+{
+	CLEANUP(freep) char *made = name_of("mgt1", 0, "");
+
+	put_sized("snap.db");
+	for (int days = 0; days < 4; days++) {
+		CLEANUP(freep) char *daily = name_of(days ? "mgt2" : "mgt1", days * DAY, "");
+		CLEANUP(freep) char *manual = name_of("mgt3", days * DAY, SNAPSHOT_MANUAL);
+
+		put_sized(daily);
+		put_sized(manual);
+	}
+	snapshot_list_limit(folder, made, 800);
+	ck_assert(is_kept("mgt2", 3 * DAY, ""));
+	snapshot_list_limit(folder, made, 600);
+	ck_assert(!is_kept("mgt2", 2 * DAY, "") && is_kept("mgt3", 3 * DAY, SNAPSHOT_MANUAL));
+	snapshot_list_limit(folder, made, 0);
+	ck_assert(!is_kept("mgt3", 2 * DAY, SNAPSHOT_MANUAL));
+	ck_assert(is_kept("mgt2", DAY, "") && is_kept("mgt3", DAY, SNAPSHOT_MANUAL));
+	ck_assert_int_eq(faccessat(folder, "snap.db", F_OK, 0), 0);
+}
+END_TEST
+
 START_TEST(manual_snapshots_push_out_no_others)
 {
 	arrives("mgt1", 30 * DAY, SNAPSHOT_MANUAL);
@@ -114,6 +144,7 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, a_name_has_the_time_and_the_revision);
+	tcase_add_test(t, the_oldest_give_way_when_all_are_too_large);
 	tcase_add_test(t, manual_snapshots_push_out_no_others);
 	tcase_add_test(t, three_manual_snapshots_are_kept_beyond_a_week);
 	tcase_add_test(t, the_oldest_daily_one_is_that_with_the_oldest_name);

@@ -170,7 +170,7 @@ START_TEST(thousands_of_streams_are_refused)
 	rig_run_for(USEC_PER_MSEC);
 	ck_assert_uint_eq(served_count, 2 * LINK_STREAMS_MAX);
 	say(MESSAGE_OPEN, 2 * LINK_STREAMS_MAX + 1, SUBJECT);
-	ends_because("more than 1024 streams were opened");
+	ends_because("more than 10240 streams were opened");
 	for (unsigned i = 0; i < served_count; i++)
 		ck_assert_int_eq(served[i].closed, 1);
 }

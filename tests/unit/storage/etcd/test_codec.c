@@ -495,7 +495,7 @@ START_TEST(requests_as_the_gateway_takes_them)
 	ck_assert_str_eq(buf_cstr(&b), "{\"key\":\"cA==\",\"limit\":\"2\",\"revision\":\"13\","
 				       "\"keys_only\":true}");
 	buf_reset(&b);
-	ck_assert_int_eq(etcd_encode_watch(&b, "w/", 2, "w0", 2, 12, false), 0);
+	ck_assert_int_eq(etcd_encode_watch(&b, "w/", 2, "w0", 2, 12), 0);
 	ck_assert_str_eq(buf_cstr(&b), "{\"create_request\":{\"key\":\"dy8=\",\"range_end\":\"dzA="
 				       "\",\"start_revision\":\"12\","
 				       "\"progress_notify\":true}}");

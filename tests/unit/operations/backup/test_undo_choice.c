@@ -1,0 +1,160 @@
+/*
+ * Which command an undo takes. The caller is root, on mgt1, in session 7.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "backup/undo_choice.h"
+#include "base/mem.h"
+#include "etcd/codec.h"
+#include "record/history.h"
+#include "tests/lib/suite.h"
+
+#define HOUR (3600 * USEC_PER_SEC)
+#define NOW  (1000 * HOUR)
+#define EDIT HISTORY_CHANGED
+
+struct made {
+	int64_t revision;
+	enum history_kind kind;
+	const char *actor, *by;
+	int64_t session, undoes;
+	int hours; /* ago */
+	bool user; /* it has changed a user, not a node */
+};
+
+/* clang-format off */
+static const struct {
+	struct made entries[4];
+	const char *label;
+	int rc;
+	const char *result; /* the label, or those of the candidates */
+} rows[] = {
+	{{{10, EDIT, "alice", "mgt1"}}, NULL, -ENOENT, ""},
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root", "mgt1"}, {12, EDIT, "alice", "mgt1"}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt2"}, {11, EDIT, "root", "mgt2"}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt2"}, {11, EDIT, "root", "mgt1"}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root:mgt1", "mgt2"}}, NULL, 0, "11"},
+	/* A clock that was behind does not decide, except among what a migration has copied. */
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root", "mgt1", .hours = 1}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root", "mgt1", .hours = 1}, {12, HISTORY_MIGRATED, "root", "mgt1"}},
+		NULL, -ESTALE, "10"},
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root", "mgt2", .undoes = 10}}, NULL, 0, "10"},
+	{{{10, EDIT, "root", "mgt1"}, {11, HISTORY_FAILOVER, "leader", "mgt2"}}, NULL, 0, "10"},
+
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root", "mgt2"}, {12, EDIT, "root", "mgt2"}}, NULL, -ENOTUNIQ, "12 10"},
+	{{{10, EDIT, "root", "mgt3"}, {11, EDIT, "root", "mgt2"}}, NULL, -ENOTUNIQ, "11 10"},
+	{{{10, EDIT, "root", "mgt1", .hours = 25}, {11, EDIT, "root", "mgt2"}}, NULL, 0, "11"},
+	{{{10, HISTORY_INVITED, "root", "mgt1"}, {11, EDIT, "root", "mgt2"}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt1", 7}, {11, EDIT, "root", "mgt1", 8}}, NULL, -ENOTUNIQ, "11 10"},
+	{{{10, EDIT, "root", "mgt1", 8}, {11, EDIT, "root", "mgt1", 7}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt1", 8}, {11, EDIT, "root", "mgt1", 9}}, NULL, 0, "11"},
+	{{{10, EDIT, "root", "mgt1"}, {10, EDIT, "root", "mgt1"}}, NULL, -ENOTUNIQ, "10.1 10.2"},
+	{{{10, EDIT, "root", "mgt1"}, {11, HISTORY_DRAIN_ORDERED, "root", "mgt1"}}, NULL, -EOPNOTSUPP, "11 10"},
+	{{{10, EDIT, "root", "mgt1"}, {11, HISTORY_RESTORED, "root", "mgt1"}}, NULL, -EOPNOTSUPP, "11 10"},
+	{{{10, EDIT, "root", "mgt1"}, {11, EDIT, "root", "mgt1", .user = true}}, NULL, -EOPNOTSUPP, "11 10"},
+
+	{{{10, EDIT, "confluent", "mgt2"}}, "10", 0, "10"},
+	{{{10, EDIT, "root", "mgt1", .undoes = 9}}, "10", 0, "10"},
+	{{{10, EDIT, "root", "mgt1"}}, "11", -ENOENT, "11"},
+	{{{10, EDIT, "root", "mgt1"}, {10, EDIT, "bob", "mgt1"}}, "10", -EINVAL, "10"},
+	{{{10, EDIT, "root", "mgt1", .user = true}, {10, EDIT, "bob", "mgt1"}}, "10.2", 0, "10.2"},
+	{{{10, HISTORY_PAUSED, "root", "mgt1"}}, "10", -EOPNOTSUPP, "10"},
+	{{{10, EDIT, "root", "mgt1"}, {11, HISTORY_RESCUED, "root", "mgt1"}}, "10", -ESTALE, "10"},
+
+	{{{10, EDIT, "root", "mgt1"}, {12, EDIT, "bob", "mgt2"}, {13, HISTORY_FAILOVER, "leader", "mgt1"}}, "9-99", 0, "9-12"},
+	{{{10, EDIT, "root", "mgt1"}, {11, HISTORY_RESCUED, "root", "mgt1"}, {12, EDIT, "root", "mgt1"}},
+		"10-12", -ESTALE, "10-12"},
+	{{{10, EDIT, "root", "mgt1"}}, "11-12", -ENOENT, "11-12"},
+	{{{10, EDIT, "root", "mgt1"}}, "10-9", -EINVAL, "10-9"},
+	{{{10, EDIT, "root", "mgt1"}}, "10.1-12", -EINVAL, "10.1-12"},
+};
+/* clang-format on */
+
+static const struct undo_caller caller = {"root", "mgt1", 7, NOW};
+
+static void add(struct history *history, const struct made *made)
+{
+	struct history_entry *entry = history_entry_new(
+		&(struct history_spec){.kind = made->kind, .by = made->by, .actor = made->actor});
+	struct etcd_kv kv = {.create_revision = made->revision, .mod_revision = made->revision};
+	CLEANUP(freep)
+	char *key = xasprintf("%s%zu", history_kind_folder(made->kind), history_count(history));
+	CLEANUP(freep) char *value = NULL;
+	int rc;
+
+	entry->at = NOW - made->hours * HOUR;
+	entry->session = made->session;
+	entry->undoes = made->undoes;
+	entry->lists[made->user ? HISTORY_USERS : HISTORY_NODES] = xstrdup("x");
+	kv.value = value = history_encode(entry);
+	kv.value_len = strlen(value);
+	history_release(entry);
+	ck_assert(history_key(history, key, &kv, false, 1, NOW, &rc, NULL) && rc == 0);
+}
+
+static int choose(const struct history *history, const char *label, struct buf *result)
+{
+	CLEANUP(undo_choice_done) struct undo_choice choice = {0};
+	CLEANUP(json_freep) json *candidates = json_new_array();
+	CLEANUP(freep) char *latest = NULL;
+	struct history_entry *entry;
+	struct err err;
+	const json *it;
+	int rc = label ? 0 : undo_find_latest(history, &caller, &latest, candidates, &err);
+
+	json_foreach (it, candidates)
+		(void)!buf_printf(
+			result, "%s%s", result->len ? " " : "", json_text(json_get(it, "label")));
+	if (rc < 0)
+		return rc;
+	rc = undo_choice_parse(&choice, label ? label : latest, &err);
+	if (rc == 0) {
+		list_foreach (entry, history_list(history), link)
+			undo_choice_offer(&choice, entry);
+		rc = undo_choice_finish(&choice, history, &err);
+	}
+	(void)!buf_str(result, choice.label);
+	return rc;
+}
+
+START_TEST(each_argument_names_its_command)
+{
+	CLEANUP(buf_done) struct buf result = BUF_INIT(100);
+	struct history *history = history_new();
+
+	for (const struct made *made = rows[_i].entries; made->revision; made++)
+		add(history, made);
+	ck_assert_int_eq(choose(history, rows[_i].label, &result), rows[_i].rc);
+	ck_assert_str_eq(buf_cstr(&result), rows[_i].result);
+	history_free(history);
+}
+END_TEST
+
+START_TEST(a_loop_on_another_member_may_hide_the_command_of_the_caller)
+{
+	CLEANUP(buf_done) struct buf result = BUF_INIT(100);
+	struct history *history = history_new();
+
+	for (int64_t revision = 1; revision <= HISTORY_MAX; revision++)
+		add(history, &(struct made){revision, EDIT, "root", "mgt2"});
+	ck_assert_int_eq(choose(history, NULL, &result), -ENOTUNIQ);
+	history_free(history);
+}
+END_TEST
+
+static Suite *suite(void)
+{
+	Suite *s = suite_create("undo_choice");
+	TCase *t = tcase_create("undo_choice");
+
+	tcase_add_loop_test(t, each_argument_names_its_command, 0, (int)ARRAY_SIZE(rows));
+	tcase_add_test(t, a_loop_on_another_member_may_hide_the_command_of_the_caller);
+	suite_add_tcase(s, t);
+	return s;
+}
+
+SUITE_MAIN_STATELESS(suite)
