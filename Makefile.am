@@ -53,6 +53,16 @@ include tests/lint/fragment.mk
 include tests/e2e/fragment.mk
 include tests/bench/fragment.mk
 
+# `make check` is for packagers: some minutes, without root or linters. CHECK_ALL=1 or TESTS=… select others. The target's
+# name is in a variable, because automake would otherwise leave out its own rule.
+PACKAGER_TESTS = $(filter-out $(addprefix tests/unit/,$(LONG_UNIT_TESTS)),$(UNIT_TESTS))
+PACKAGER_TARGET = $(if $(CHECK_ALL)$(filter-out file,$(origin TESTS)),,check)
+$(PACKAGER_TARGET): AM_MAKEFLAGS += check_PROGRAMS='$(PACKAGER_TESTS)' TESTS='$(PACKAGER_TESTS)'
+
+.PHONY: check-all
+check-all:
+	$(MAKE) $(AM_MAKEFLAGS) check CHECK_ALL=1
+
 # For a build with sanitizers, in which the mutations of the simulation take minutes. The lints are in check-lints.
 .PHONY: check-sanitized
 check-sanitized:

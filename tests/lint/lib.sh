@@ -37,12 +37,13 @@ finish() {
 	exit 0
 }
 
+# A build in the source folder generates page_html.c there.
 c_files() {
-	find agent cli tests -name '*.[ch]' | sort
+	find agent cli tests -name '*.[ch]' ! -name page_html.c | sort
 }
 
 product_files() {
-	find agent cli -name '*.[ch]' | sort
+	c_files | grep -v ^tests/
 }
 
 # The file names on standard input that cppcheck and flake8 have to check.
