@@ -91,6 +91,15 @@ static int arrival_check_space(const struct arrival *a, struct err *err)
 		(unsigned long long)(a->size >> 20), a->folder, (unsigned long long)(left >> 20));
 }
 
+static void arrival_limit_folder(const struct arrival *a)
+{
+	struct statvfs fs;
+
+	if (fstatvfs(a->dir, &fs) == 0 && fs.f_blocks)
+		snapshot_list_limit(
+			a->dir, a->name, (uint64_t)fs.f_blocks * fs.f_frsize / DISK_SHARE);
+}
+
 static int arrival_begin(void *data, struct err *err)
 {
 	const struct step *step = data;
@@ -98,8 +107,11 @@ static int arrival_begin(void *data, struct err *err)
 	struct stat st;
 	int rc = arrival_open_folder(a, err);
 
-	if (rc == 0)
-		rc = arrival_check_space(a, err);
+	if (rc < 0)
+		return rc;
+	/* Earlier releases had no limit, and may have filled the disk. */
+	arrival_limit_folder(a);
+	rc = arrival_check_space(a, err);
 	if (rc < 0)
 		return rc;
 	/* what an interrupted transfer has left behind */
@@ -129,7 +141,6 @@ static int arrival_end(void *data, struct err *err)
 	const struct step *step = data;
 	struct arrival *a = step->arrival;
 	char found[KDF_SHA256_LEN + 1];
-	struct statvfs fs;
 
 	digest_end(a->digest, found);
 	if (a->at != a->size && !a->estimate)
@@ -143,9 +154,7 @@ static int arrival_end(void *data, struct err *err)
 	if (fsync(a->fd) < 0 || renameat(a->dir, a->temp, a->dir, a->name) < 0 || fsync(a->dir) < 0)
 		return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
 	snapshot_list_prune(a->dir, a->name, clock_wall());
-	if (fstatvfs(a->dir, &fs) == 0 && fs.f_blocks)
-		snapshot_list_limit(
-			a->dir, a->name, (uint64_t)fs.f_blocks * fs.f_frsize / DISK_SHARE);
+	arrival_limit_folder(a);
 	return 0;
 }
 

@@ -161,6 +161,8 @@ int undo_add(
 		secret_free(k->before);
 		k->before = TAKE(former);
 		k->unreadable = unreadable;
+		k->interrupted = k->revision != 0;
+		k->created |= !k->revision && !before;
 	}
 	secret_free(k->after);
 	k->after = undo_read(undo, key, k->name, after, &unreadable);

@@ -120,6 +120,8 @@ static void decide_value(struct deciding *d, const struct undo_key *key)
 {
 	CLEANUP(secret_freep) char *now = NULL;
 
+	if (key->interrupted)
+		keep(d, key->name, "was changed by others in between, and goes back no further");
 	if (text_eq(key->before, key->after))
 		return;
 	now = present_value(d, key->name);
@@ -372,8 +374,10 @@ static void guard_group(struct deciding *d, const struct guard *guard)
 	if (!then)
 		return;
 	keep(d, guard->attribute, guard->why);
+	/* A nodedeploy of the group would also reinstall the nodes that have finished. */
 	if (guard->profile)
-		d->object->profile = xstrdup(then);
+		keep(d, then,
+			"is the profile for those of its nodes that are still to be deployed");
 	if (guard->profile && *now) {
 		secret_free(edit->to);
 		edit->to = xstrdup("");
@@ -522,6 +526,15 @@ static bool is_another_node(const struct deciding *d)
 	return now && !text_eq(now, index->before) && !text_eq(now, index->after);
 }
 
+static bool is_interrupted(const struct undo_object *object)
+{
+	for (size_t i = 0; i < object->n_keys; i++) {
+		if (object->keys[i].interrupted)
+			return true;
+	}
+	return false;
+}
+
 static void decide_rename(struct deciding *d, bool name_is_taken)
 {
 	struct undo_object *object = d->object;
@@ -548,6 +561,8 @@ static enum undo_action decide_object(struct deciding *d)
 		return UNDO_NOTHING;
 	if (is_another_node(d))
 		return keep_all(d, "defined again since");
+	if (key && key->created && !object->former && is_interrupted(object))
+		return keep_all(d, "changed by others in between");
 	if (key && !key->before)
 		return decide_deletion(d);
 	if (!d->exists && (!key || key->after))

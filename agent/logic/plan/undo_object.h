@@ -14,6 +14,8 @@ struct undo_key {
 	char *name;
 	char *before, *after; /* NULL: it did not exist */
 	bool unreadable;      /* `before` is a secret that can't be opened */
+	bool interrupted;     /* `before` is what others wrote between two of the writes */
+	bool created;	      /* it did not exist before the first write */
 	int64_t revision;     /* of `after` */
 };
 

@@ -231,7 +231,7 @@ int undo_find_latest(const struct history *history, const struct undo_caller *ca
 		return err_set(err, -ENOENT,
 			"the history has no command of %s: name a revision; " SEE_HISTORY,
 			caller->user);
-	uncertain = !text_eq(typed_on(latest), caller->member) && may_lack_rivals(history, caller);
+	uncertain = !is_of_session(latest, caller) && may_lack_rivals(history, caller);
 	for (const struct list *at = all->prev; at != all; at = at->prev) {
 		const struct history_entry *entry =
 			list_entry(at, const struct history_entry, link);

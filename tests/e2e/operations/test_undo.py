@@ -306,7 +306,7 @@ def test_a_long_loop_hides_no_command_and_is_undone_as_one(new_site):
     revisions = [int(line.split()[3]) for line in changes(site, "-n", "0")]
     assert len(revisions) == 2403 and revisions == sorted(revisions) and len(changes(site, "-n", "1500")) == 1500
     assert [line.split()[3] for line in changes(site, "gpu7", "-n", "1")] == [str(removal)]
-    assert "has no command" in undo(site, str(removal - 1), rc=1).err
+    assert "see collective history" in undo(site, str(removal - 1), rc=1).err
     assert "200 nodes are back" in undo(site, str(removal)).out
 
     after = keys(site)

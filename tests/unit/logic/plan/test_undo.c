@@ -93,9 +93,12 @@ static const struct row {
 	{"set n1 " PENDING " $(reboot)", "remove n1", "", "!nodes/n1/" PENDING, "nodedeploy 'n1' -n PROFILE"},
 	{"gset rack1 " PENDING " el8", "set n1 " PENDING " el9", "", "nodes/n1/" PENDING "=", "-n el8"},
 	{"gset rack1 " PENDING " el8;gset g2 " PENDING " el9", "set n1 groups g2", "", "nodes/n1/" PENDING "=", "-n el8"},
-	{"gset rack1 " PENDING " el8", "gset rack1 " PENDING " el9", "", "groups/rack1/" PENDING "=", "'rack1' -n el8"},
+	{"gset rack1 " PENDING " el8", "gset rack1 " PENDING " el9", "", "groups/rack1/" PENDING "=", "el8 is the profile for"},
 
 	/* Ranges. */
+	{"", "set n1 " U " 1;report n1 " U " 2;set n1 " U " 3", "", "nodes/n1/" U "=2", "in between"},
+	{"", "define n6 rack1;set n6 " U " 1;report n6 " U " 2;set n6 " U " 3", "", "nodes/n6/" U "=3", "in between"},
+	{"", "define n6 rack1;set n6 " U " 1;report n6 groups g2;set n6 groups rack1", "", "nodes/n6/" U "=1", "in between"},
 	{"set n1 " U " 1", "set n1 " U " 2;set n1 " U " 3;clear n1 " U ";remove n1"},
 	{"", "gdefine g3;define n6 g3;set n1 groups g3;gremove rack1;define n7;remove n7"},
 	{"set n1 " KEY " a", "remove n1;define n1 g2"},

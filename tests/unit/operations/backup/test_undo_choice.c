@@ -134,13 +134,13 @@ START_TEST(each_argument_names_its_command)
 }
 END_TEST
 
-START_TEST(a_loop_on_another_member_may_hide_the_command_of_the_caller)
+START_TEST(a_loop_elsewhere_may_hide_the_command_of_the_caller)
 {
 	CLEANUP(buf_done) struct buf result = BUF_INIT(100);
 	struct history *history = history_new();
 
 	for (int64_t revision = 1; revision <= HISTORY_MAX; revision++)
-		add(history, &(struct made){revision, EDIT, "root", "mgt2"});
+		add(history, &(struct made){revision, EDIT, "root", _i ? "mgt1" : "mgt2"});
 	ck_assert_int_eq(choose(history, NULL, &result), -ENOTUNIQ);
 	history_free(history);
 }
@@ -152,7 +152,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("undo_choice");
 
 	tcase_add_loop_test(t, each_argument_names_its_command, 0, (int)ARRAY_SIZE(rows));
-	tcase_add_test(t, a_loop_on_another_member_may_hide_the_command_of_the_caller);
+	tcase_add_loop_test(t, a_loop_elsewhere_may_hide_the_command_of_the_caller, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
 }
