@@ -375,6 +375,11 @@
         msg: "{{ inventory_hostname }} is NOT REBOOTED: {{ turn.stderr | default('an administrator has drained it') }}"
       when: turn is not changed
 
+    - name: Show the warnings about the moves
+      ansible.builtin.debug:
+        msg: "{{ (turn.stdout | from_json).warnings }}"
+      when: turn is changed and 'warnings' in turn.stdout | from_json
+
     - name: Leave it to a later run
       ansible.builtin.meta: end_host
       when: turn is not changed
@@ -407,11 +412,11 @@
       retries: 150
       delay: 2
 
-    # A reboot does not end the warnings that the site had before.
+    # A reboot does not end the warnings that the site had before. A dark rack may make any member seem to fail.
     - name: Wait until the server works, and there is no new warning
       ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
       vars:
-        known: "{{ (before.stdout | from_json).findings | map(attribute='id') | list }}"
+        known: "{{ (before.stdout | from_json).findings | map(attribute='id') | list + ['nodes_failing'] }}"
       register: polled
       changed_when: false
       failed_when: false

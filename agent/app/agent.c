@@ -171,6 +171,7 @@ static const struct service {
 	{SERVICE_READY, .by_agent = agent_serve_ready},
 	{SERVICE_FINDINGS, .by_agent = agent_serve_findings},
 	{SERVICE_CHECK, .by_agent = agent_serve_check},
+	{SERVICE_NAMES, .by_agent = agent_serve_check},
 	{SERVICE_HARDWARE, .by_wing = wing_serve_hardware},
 	{SERVICE_BARRIER, .by_wing = wing_serve_barrier},
 	{SERVICE_PACE, .by_wing = wing_serve_pace},

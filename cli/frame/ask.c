@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/macros.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 #define LINE_MAX_BYTES ((size_t)1 << 20)
 
@@ -132,11 +133,13 @@ char *ask_hidden_twice(
 bool ask_is_yes(struct call *call, FILE *out)
 {
 	CLEANUP(freep) char *line = NULL;
-	char word[8], more;
+	const char *word;
+	char *rest;
 
 	fflush(out);
-	line = ask_read_line(call->in);
-	return line && sscanf(line, "%7s %c", word, &more) == 1 &&
+	rest = line = ask_read_line(call->in);
+	word = text_take_word(&rest);
+	return word && !text_take_word(&rest) &&
 	       (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 

@@ -13,7 +13,6 @@ static int drain_print(struct call *call, json *end)
 {
 	struct rows rows;
 
-	command_print_warnings(call, end);
 	if (call_option(call, "json")) {
 		/* a stop that is refused has no status */
 		if (!json_at(end, "changed"))
@@ -59,6 +58,7 @@ int run_drain(struct call *call)
 		rc = rows_answer(call, drain_request(call), CLIENT_READ_TIMEOUT,
 			progress_order_on_frame, call->out, &end, &err);
 		progress_order_end();
+		command_print_warnings(call, end);
 		refused = rc == 0 && call_option(call, "stop") && !answer_is_set(end, "can_stop");
 		/* They come up only when it is the member's turn, which may be long after the first reasons. */
 		if (refused && !named_installers && waits_for_installers(end)) {

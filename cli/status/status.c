@@ -85,6 +85,7 @@ static int status_can_stop(struct call *call)
 		err_wrap(&err, 0, "unexpected answer from collectived");
 		return command_failed(call, err.text);
 	}
+	command_print_warnings(call, answer);
 	if (call_option(call, "json"))
 		output_json_line(call->out, answer);
 	else

@@ -7,6 +7,7 @@ import concurrent.futures
 import os
 import subprocess
 import time
+import urllib.request
 
 from common import TIMEOUT, default_site, duration, header, row
 from harness.networks import Namespaces
@@ -35,6 +36,12 @@ def measure_cuts(lengths: list[int]) -> None:
             row(f"after a cut of {seconds} s, until each member has written", duration(time.monotonic() - began), "5 s")
 
 
+def transfers(sender: Server, outcome: str) -> int:
+    with urllib.request.urlopen(sender.etcd.url + "/metrics", timeout=30, context=sender.client().context) as answer:
+        lines = answer.read().decode().splitlines()
+    return sum(int(line.split()[-1]) for line in lines if line.startswith(f"etcd_network_snapshot_send_{outcome}"))
+
+
 def measure_snapshot(mebibytes: int, megabits: int) -> None:
     with default_site(network=Namespaces()) as site:
         (first,) = site.collective(1)
@@ -50,9 +57,9 @@ def measure_snapshot(mebibytes: int, megabits: int) -> None:
         learner = site.add(first, "mgt2")
         wait_until(lambda: int(learner.etcd.status()["header"]["revision"]) > ENTRIES, TIMEOUT, "the data", every=0.5)
         took = time.monotonic() - began
-        attempts = first.etcd.log[0].text.count("sending database snapshot")
+        wait_until(lambda: transfers(first, "success"), 30, "etcd to count the snapshot")
         row(f"a snapshot of {size} MiB reaches a learner at {megabits} Mbit/s",
-            f"{duration(took)}, in attempt {attempts}", "the first attempt")
+            f"{duration(took)}; {transfers(first, 'failures')} transfers failed", "none fails")
 
 
 def main() -> None:

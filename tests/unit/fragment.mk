@@ -51,3 +51,16 @@ include tests/unit/confluent/follow/fragment.mk
 include tests/unit/monitoring/check/fragment.mk
 check_PROGRAMS += $(UNIT_TESTS)
 TESTS += $(UNIT_TESTS)
+# Each of these takes ten seconds or more on a busy machine, and is left to `make check-all`.
+LONG_UNIT_TESTS = \
+	access/remote/test_sockets confluent/hardware/test_feed confluent/hardware/test_session \
+	helpers/bridge/test_splice helpers/guard/test_client helpers/supervisor/test_supervisor \
+	hosting/cluster/test_controller hosting/cluster/test_host hosting/migration/test_migration \
+	hosting/peers/test_peers hosting/rescue/test_rescue lib/io/test_http lib/trust/test_backup_keys \
+	logic/core/test_planner logic/noderange/test_natsort logic/noderange/test_noderange_laws \
+	logic/noderange/test_noderange_limits logic/plan/test_plan membership/channel/test_channel \
+	membership/enroll/test_fakes membership/enroll/test_hostile membership/failover/test_executor \
+	membership/rekey/test_rekeyer storage/etcd/test_hedge storage/etcd/test_real \
+	storage/etcd/test_real_cluster storage/etcd/test_real_sync storage/etcd/test_real_tls \
+	storage/etcd/test_sync storage/etcd/test_trust storage/etcd/test_watch storage/identity/test_relocate \
+	storage/store/test_damage storage/store/test_store storage/write/test_write

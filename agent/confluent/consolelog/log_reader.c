@@ -789,7 +789,8 @@ void log_read(struct log_folder *folder, const struct log_query *query, int out)
 
 /* ---- the state of a console ---- */
 
-static enum log_console reader_console(struct reader *r, const struct folder *f, int64_t started)
+static enum log_console reader_console(
+	struct reader *r, const struct folder *f, int64_t started, int64_t output_since)
 {
 	struct stat st = {0};
 	struct record record;
@@ -806,7 +807,8 @@ static enum log_console reader_console(struct reader *r, const struct folder *f,
 		/* A confluent that is killed logs no disconnection. */
 		if (record.at < started || record.event == EVENT_DISCONNECT)
 			return LOG_CONSOLE_DOWN;
-		if (record.type == TYPE_CONSOLE || record.event == EVENT_CONNECT)
+		if ((record.type == TYPE_CONSOLE && record.at >= output_since) ||
+			record.event == EVENT_CONNECT)
 			return LOG_CONSOLE_CONNECTED;
 	}
 	return begin == 0 && end == 0 ? LOG_CONSOLE_NO_RECORD : LOG_CONSOLE_UNKNOWN;
@@ -824,8 +826,8 @@ static const struct folder *reader_current_folder(const struct reader *r)
 	return reader_stat(r, former, INDEX, "").st_mtime > in_set ? former : set;
 }
 
-void log_read_consoles(const struct log_folder *folder, int64_t started, char *const *nodes,
-	size_t n, enum log_console *ret)
+void log_read_consoles(const struct log_folder *folder, int64_t started,
+	const struct log_console_query *nodes, size_t n, enum log_console *ret)
 {
 	CLEANUP(freep) struct reader *r = xcalloc(1, sizeof(*r));
 	struct log_query query = {0};
@@ -838,9 +840,11 @@ void log_read_consoles(const struct log_folder *folder, int64_t started, char *c
 	for (size_t i = 0; i < n; i++) {
 		const struct folder *f;
 
-		snprintf(query.node, sizeof(query.node), "%s", nodes[i]);
+		snprintf(query.node, sizeof(query.node), "%s", nodes[i].node);
 		f = reader_current_folder(r);
-		ret[i] = f->dir ? reader_console(r, f, started) : LOG_CONSOLE_UNKNOWN;
+		ret[i] = f->dir ? reader_console(r, f, MAX(started, nodes[i].connected_since),
+					  nodes[i].output_since)
+				: LOG_CONSOLE_UNKNOWN;
 	}
 	closep(&r->index);
 	folder_done(&r->folders[0]);

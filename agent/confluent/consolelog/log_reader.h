@@ -52,8 +52,13 @@ enum log_console {
 	LOG_CONSOLE_DOWN,
 	LOG_CONSOLE_CONNECTED,
 };
+/* Times are seconds since 1970. A connection before the first shows nothing, nor does output before the second. */
+struct log_console_query {
+	char *node;
+	int64_t connected_since, output_since;
+};
 /* Reads the end of each node's log; it may block. started: when confluent did, in seconds since 1970. */
-void log_read_consoles(const struct log_folder *folder, int64_t started, char *const *nodes,
-	size_t n, enum log_console *ret);
+void log_read_consoles(const struct log_folder *folder, int64_t started,
+	const struct log_console_query *nodes, size_t n, enum log_console *ret);
 
 #endif

@@ -207,6 +207,7 @@ static void outage_watch_on_work(void *arg)
 		.set_up = found.set_up,
 		.works = !found.error,
 		.starting = found.starting,
+		.answers = found.impaired,
 		.consoles_ended = guard_has_ended(config->guard),
 		.paused = orders_pause(config->orders),
 		.spared = spared,

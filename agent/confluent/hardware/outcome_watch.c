@@ -18,13 +18,17 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "model/db.h"
+#include "trust/seal.h"
 #include "wire/frame.h"
 #include "wire/json.h"
 
 #define PERIOD (5 * USEC_PER_SEC)
 /* So many nodes of the database are visited in a period, and so many logs are read. */
-#define VISITS_MAX 8192
-#define POLL_MAX   2048
+#define VISITS_MAX  8192
+#define POLL_MAX    2048
+#define VISITS_TIME (20 * USEC_PER_MSEC)
+/* Confluent gets a change within this time, so later output is that of a new connection. */
+#define SUPPLY_SECONDS 10
 /* A longer frame has no error, and parsing it would double the cost of an inventory. */
 #define FRAME_MAX 4096
 /* XFS refuses writes while it still reports some free blocks. */
@@ -37,7 +41,7 @@ struct log_poll {
 	struct outcome_watch *watch; /* not for the thread */
 	struct log_folder folder;
 	char *socket;
-	char *nodes[POLL_MAX];
+	struct log_console_query nodes[POLL_MAX];
 	size_t n;
 	enum log_console consoles[POLL_MAX];
 	struct timespec started; /* confluent has; zero: it is not known */
@@ -48,6 +52,7 @@ struct log_poll {
 
 struct outcome_watch {
 	struct outcome_watch_config config;
+	struct hash_key key;
 	struct outcomes *outcomes;
 	struct outcome_report report;
 	struct loop_timer *timer;
@@ -189,7 +194,7 @@ static void poll_free(void *data)
 	struct log_poll *p = data;
 
 	for (size_t i = 0; i < p->n; i++)
-		free(p->nodes[i]);
+		free(p->nodes[i].node);
 	log_folder_done(&p->folder);
 	free(p->socket);
 	free(p);
@@ -218,28 +223,28 @@ static enum outcome_console watch_console(
 	const struct outcome_watch *w, const struct log_poll *p, size_t i)
 {
 	const bool young = clock_wall() / USEC_PER_SEC < p->started.tv_sec + YOUNG_SECONDS;
-	const enum outcome_console last = watch_last_console(w, p->nodes[i]);
+	const enum outcome_console last = watch_last_console(w, p->nodes[i].node);
 
 	if (p->consoles[i] == LOG_CONSOLE_UNKNOWN)
-		return watch_unjudged_console(w, p->nodes[i]);
+		return watch_unjudged_console(w, p->nodes[i].node);
 	if (p->consoles[i] == LOG_CONSOLE_CONNECTED)
 		return OUTCOME_CONSOLE_CONNECTED;
 	if (p->consoles[i] == LOG_CONSOLE_DOWN)
 		return OUTCOME_CONSOLE_DOWN;
 	/* A quiet console stays connected when its log is removed, so only one that has had to connect lately is down. */
-	if (last == OUTCOME_NO_CONSOLE || (last == OUTCOME_CONSOLE_UNKNOWN && young))
+	if (last == OUTCOME_NO_CONSOLE || p->nodes[i].output_since > clock_wall() / USEC_PER_SEC ||
+		(last == OUTCOME_CONSOLE_UNKNOWN && young))
 		return OUTCOME_CONSOLE_DOWN;
 	return last;
 }
 
-/* After a write has failed, confluent does not go on with that log until it is restarted. */
 static void watch_take_disk(struct outcome_watch *w, struct log_poll *p)
 {
 	struct outcome_report *report = &w->report;
 	const bool restarted =
 		p->started.tv_sec != w->started.tv_sec || p->started.tv_nsec != w->started.tv_nsec;
-	const bool was_full = report->logs_error && !restarted;
 
+	report->was_full = p->full || (report->was_full && !restarted);
 	w->started = p->started;
 	free(w->folder);
 	w->folder = TAKE(p->folder.path);
@@ -249,10 +254,6 @@ static void watch_take_disk(struct outcome_watch *w, struct log_poll *p)
 	if (p->full)
 		report->logs_error = xasprintf(
 			"the disk of %s is full; free up space before restarting confluent",
-			w->folder);
-	else if (was_full)
-		report->logs_error = xasprintf(
-			"the disk of %s was full, and confluent needs a restart to log again",
 			w->folder);
 }
 
@@ -276,7 +277,7 @@ static void watch_on_polled(int rc UNUSED, const char *why UNUSED, void *arg)
 	struct outcome_watch *w = p->watch;
 
 	for (size_t i = 0; i < p->n; i++)
-		outcomes_note_console(w->outcomes, p->nodes[i], watch_console(w, p, i),
+		outcomes_note_console(w->outcomes, p->nodes[i].node, watch_console(w, p, i),
 			loop_now(w->config.rt->loop));
 	w->polling = false;
 	w->false_start = p->false_start;
@@ -293,16 +294,78 @@ static bool node_is_logged(const struct db *db, uint32_t node)
 	return *node_text(db, node, "console.method") && (!*logging || text_eq(logging, "full"));
 }
 
+static uint64_t watch_mix(const struct outcome_watch *w, uint64_t sum, const char *text, size_t len)
+{
+	return hash_bytes(&(struct hash_key){w->key.k0 ^ sum, w->key.k1}, text, len);
+}
+
+/* Returns a checksum of the address and the credentials, which are decrypted for it if `clear` is set. */
+static uint64_t watch_login_sum(
+	const struct outcome_watch *w, const struct db *db, uint32_t node, bool clear)
+{
+	static const char *const secrets[] = {"secret.hardwaremanagementuser",
+		"secret.hardwaremanagementpassword", "secret.ipmikg"};
+	CLEANUP(buf_done) struct buf address = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct db_value value;
+	uint64_t sum;
+
+	db_node_value(db, node, "hardwaremanagement.manager", &value);
+	(void)!db_node_text(db, node, &value, &address, NULL);
+	sum = watch_mix(w, 0, buf_cstr(&address), address.len);
+	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
+		CLEANUP(secret_freep) char *opened = NULL;
+		size_t len;
+
+		if (db_node_value(db, node, secrets[i], &value) && clear) {
+			CLEANUP(freep) char *key = db_value_key(db, node, secrets[i], &value);
+
+			if (seal_open(w->config.rt->identity->bundle, key, value.text, value.len,
+				    &opened, &len, NULL) == 0)
+				value = (struct db_value){.text = opened, .len = len};
+		}
+		sum = watch_mix(w, sum, value.text, value.len);
+	}
+	return sum;
+}
+
+/* For a new address or password confluent closes an IPMI console, and logs nothing unless it connects again. A secret that was
+ * only encrypted anew, as in a rekey, closes nothing. */
+static struct log_console_query watch_query(
+	struct outcome_watch *w, const struct db *db, uint32_t node)
+{
+	struct log_console_query query = {.node = xstrdup(db_node_name(db, node))};
+	const int64_t now = clock_wall() / USEC_PER_SEC;
+	struct outcome_login *login;
+	uint64_t stored;
+
+	if (!text_eq(node_text(db, node, "console.method"), "ipmi"))
+		return query;
+	/* outcomes_login() would make the node one that is known to have no console. */
+	if (!outcomes_find(w->outcomes, query.node, NULL))
+		outcomes_note_console(w->outcomes, query.node, watch_last_console(w, query.node),
+			loop_now(w->config.rt->loop));
+	login = outcomes_login(w->outcomes, query.node);
+	stored = watch_login_sum(w, db, node, false);
+	outcome_login_note(login,
+		stored == login->stored ? login->clear : watch_login_sum(w, db, node, true), now);
+	login->stored = stored;
+	query.connected_since = login->changed_after;
+	query.output_since = login->changed_after ? login->changed_before + SUPPLY_SECONDS : 0;
+	return query;
+}
+
 /* Goes on through the nodes, and adds those to the poll whose console should be logged. p NULL: no log can be read now. */
 static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, struct log_poll *p)
 {
-	const bool has_consoles = p && w->config.has_consoles(w->config.arg);
+	const bool has_consoles = p && !w->report.was_full && w->config.has_consoles(w->config.arg);
 	const usec_t now = loop_now(w->config.rt->loop);
 	size_t counted = 0;
 	const char *name;
 	uint32_t node;
 
-	for (size_t visits = 0; visits < VISITS_MAX && counted < POLL_MAX; visits++) {
+	for (size_t visits = 0; visits < VISITS_MAX && counted < POLL_MAX &&
+				loop_now(w->config.rt->loop) < now + VISITS_TIME;
+		visits++) {
 		if (!bitset_next(db_nodes(db), w->next, &node)) {
 			w->next = 0;
 			return;
@@ -315,7 +378,7 @@ static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, stru
 		if (!node_is_logged(db, node))
 			outcomes_note_console(w->outcomes, name, OUTCOME_NO_CONSOLE, now);
 		else if (has_consoles)
-			p->nodes[p->n++] = xstrdup(name);
+			p->nodes[p->n++] = watch_query(w, db, node);
 		else
 			outcomes_note_console(
 				w->outcomes, name, watch_unjudged_console(w, name), now);
@@ -366,11 +429,10 @@ const struct outcome_report *outcome_watch_report(const struct outcome_watch *w)
 struct outcome_watch *outcome_watch_new(const struct outcome_watch_config *config)
 {
 	struct outcome_watch *w = xcalloc(1, sizeof(*w));
-	struct hash_key key;
 
-	random_bytes(&key, sizeof(key));
+	random_bytes(&w->key, sizeof(w->key));
 	w->config = *config;
-	w->outcomes = outcomes_new(&key);
+	w->outcomes = outcomes_new(&w->key);
 	w->timer = loop_timer_new(config->rt->loop, "outcomes of nodes", watch_on_timer, w);
 	loop_timer_after(w->timer, 0);
 	return w;

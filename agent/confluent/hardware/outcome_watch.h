@@ -29,7 +29,8 @@ struct outcome_watch_config {
 struct outcome_report {
 	struct outcome_verdict nodes;
 	struct disk_facts disk; /* of the logs */
-	char *logs_error;	/* why confluent does not log; NULL: it does */
+	char *logs_error;	/* set while that disk is full */
+	bool was_full; /* since confluent has started; it does not go on with a log after a failed write */
 };
 
 /* Copies config. */

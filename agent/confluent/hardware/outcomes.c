@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/db_table.h"
+#include "plan/plan_objects.h"
 
 struct outcome {
 	struct table_link link;
@@ -19,6 +20,7 @@ struct outcome {
 	usec_t console_since;
 	bool down;		 /* the console was seen to be, for OUTCOMES_CONNECT */
 	bool down_after_request; /* the console was seen to be, however briefly */
+	struct outcome_login login;
 	char node[];
 };
 
@@ -106,6 +108,24 @@ bool outcomes_find(const struct outcomes *o, const char *node, enum outcome_cons
 	return one;
 }
 
+struct outcome_login *outcomes_login(struct outcomes *o, const char *node)
+{
+	return &outcome_get(o, node)->login;
+}
+
+void outcome_login_note(struct outcome_login *login, uint64_t clear, int64_t now)
+{
+	/* After the clock was set back, no new record would count. */
+	if (now < login->seen_at)
+		*login = (struct outcome_login){0};
+	if (clear != login->clear) {
+		login->changed_after = login->seen_at;
+		login->changed_before = now;
+	}
+	login->clear = clear;
+	login->seen_at = now;
+}
+
 /* ---- the verdict ---- */
 
 static void outcomes_expire(struct outcomes *o, usec_t now)
@@ -160,6 +180,21 @@ static void outcomes_choose_example(struct outcomes *o, struct outcome_verdict *
 		example->error ? example->error : "console disconnected");
 }
 
+static void outcomes_fold(const struct outcomes *o, bool consoles, char ret[OUTCOMES_RANGE_MAX + 1])
+{
+	CLEANUP(freep) const char **names = xcalloc(o->table.count + 1, sizeof(*names));
+	CLEANUP(freep) char *range = NULL;
+	const struct outcome *one;
+	size_t n = 0;
+
+	list_foreach (one, &o->all, order) {
+		if (consoles ? one->down : one->error != NULL)
+			names[n++] = one->node;
+	}
+	range = plan_fold(names, n, OUTCOMES_RANGE_MAX);
+	snprintf(ret, OUTCOMES_RANGE_MAX + 1, "%s", range);
+}
+
 void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 {
 	struct tally requests = {0}, consoles = {0}, either = {0}, unexplained = {0};
@@ -188,6 +223,10 @@ void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 	};
 	if (ret->failing)
 		outcomes_choose_example(o, ret);
+	if (ret->failed)
+		outcomes_fold(o, false, ret->failed_nodes);
+	if (ret->consoles_down)
+		outcomes_fold(o, true, ret->down_nodes);
 }
 
 /* ---- life ---- */

@@ -21,6 +21,7 @@
 
 #define OUTCOMES_MANY	   8
 #define OUTCOMES_ERROR_MAX 200
+#define OUTCOMES_RANGE_MAX 400
 /* An outcome counts this long, also if its node has moved away. */
 #define OUTCOMES_WINDOW (300 * USEC_PER_SEC)
 /* A sound console needs less to connect. */
@@ -36,10 +37,20 @@ enum outcome_console {
 struct outcome_verdict {
 	uint64_t requested, failed; /* nodes, by their last request */
 	uint64_t consoles, consoles_down;
+	char failed_nodes[OUTCOMES_RANGE_MAX + 1],
+		down_nodes[OUTCOMES_RANGE_MAX + 1]; /* noderanges */
 	bool failing;
 	/* An example. It stays the same while it holds, because each new one is written to etcd. */
 	char node[NAME_OBJECT_MAX + 1], error[OUTCOMES_ERROR_MAX + 1];
 };
+
+/* When the address or the credentials of a node's BMC have changed. Times are seconds since 1970, as in the logs; 0: never. */
+struct outcome_login {
+	uint64_t stored, clear; /* checksums, of the values in etcd and of the decrypted ones */
+	int64_t seen_at, changed_after, changed_before;
+};
+
+void outcome_login_note(struct outcome_login *login, uint64_t clear, int64_t now);
 
 struct outcomes;
 
@@ -54,6 +65,8 @@ void outcomes_note_console(
 	struct outcomes *o, const char *node, enum outcome_console console, usec_t now);
 /* False: the node has no outcome. ret may be NULL. */
 bool outcomes_find(const struct outcomes *o, const char *node, enum outcome_console *ret);
+/* It is valid until outcomes_judge(). */
+struct outcome_login *outcomes_login(struct outcomes *o, const char *node);
 
 void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret);
 

@@ -31,6 +31,16 @@ bool text_starts(const char *s, const char *prefix)
 	return text_after(s, prefix) != NULL;
 }
 
+char *text_take_word(char **rest)
+{
+	char *word;
+
+	do
+		word = strsep(rest, " \t\r\n");
+	while (word && !*word);
+	return word;
+}
+
 const char *text_trim(const char *s, size_t *len)
 {
 	static const char blanks[] = {' ', '\t', '\r', '\n'};

@@ -1,6 +1,9 @@
 #include "config.h"
 #include "core/outage.h"
 
+/* The guard reports the end of a program, but no event tells that a running one has closed its consoles. */
+#define CLOSING_POLL USEC_PER_SEC
+
 void outage_resume(struct outage *outage, enum outage_level level, usec_t age, usec_t now)
 {
 	*outage = (struct outage){
@@ -27,9 +30,11 @@ static void outage_escalate(
 	if (outage->suspended && facts->consoles_ended)
 		outage->level = OUTAGE_FAILED;
 	/* A start has its own time limits, and a kill would only make it begin again. */
-	outage->kill =
-		outage->suspended && outage->level != OUTAGE_FAILED && !held && !outage->starting;
+	outage->kill = outage->suspended && outage->level != OUTAGE_FAILED && !held &&
+		       !outage->starting && !facts->answers;
 	outage->wakeup = now < down_at ? down_at : now < due ? due : USEC_NEVER;
+	if (facts->answers && outage->suspended && outage->level != OUTAGE_FAILED)
+		outage->wakeup = usec_min(outage->wakeup, now + CLOSING_POLL);
 }
 
 void outage_decide(struct outage *outage, const struct outage_facts *facts, usec_t now)

@@ -28,6 +28,7 @@ struct outage_facts {
 	bool set_up; /* this server is meant to have a program */
 	bool works;
 	bool starting; /* it does not work yet, and nothing is known to be wrong with it */
+	bool answers; /* it closes its consoles when asked, and a kill would end its jobs for nothing */
 	bool consoles_ended;
 	bool paused; /* automatic moves are */
 	bool spared; /* its consoles can still be used, and no other member could take them */

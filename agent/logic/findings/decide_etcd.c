@@ -14,6 +14,9 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 		return;
 	finding = findings_add(list, id, NULL, 0, f->etcd.error);
 	finding->minor = f->etcd.working == f->etcd.voters || *f->tolerance.link.text;
+	if (!f->etcd.external)
+		finding_set_remedy(finding, "Start etcd there (built-in: systemctl restart "
+					    "collectived-etcd), or fix the network");
 	if (f->etcd.fault) {
 		finding->minor = false;
 		finding_set_remedy(finding, "If this persists, see etcd's log on that server");

@@ -91,6 +91,7 @@ struct dependencies {
 	const char *file_remedy; /* NULL: that of the row */
 	const char *start_error, *start_remedy; /* a cause outside of the agent's files */
 	const char *units_disabled, *units_masked;
+	const char *restored; /* identity_find_restored() */
 	bool key_missing;
 	const char *prefix; /* of the keys in etcd */
 
@@ -107,9 +108,11 @@ struct dependencies {
 	const char *hardware_error; /* unless an outage has it */
 	usec_t hardware_error_age;
 	const char *failing_node,
-		*failing_error;	    /* an example, if most of the recently tried nodes fail */
-	struct disk_facts log_disk; /* of confluent */
-	bool confluent_unused;	    /* it is installed, but not set up for the agent */
+		*failing_error; /* an example, if most of the recently tried nodes fail */
+	const char *consoles_down, *requests_failed; /* with the counts and the noderange */
+	const char *logs_stopped;		     /* their folder */
+	struct disk_facts log_disk;		     /* of confluent */
+	bool confluent_unused; /* it is installed, but not set up for the agent */
 	bool confluent_outdated, bridge_outdated;
 	size_t managed; /* nodes; only if confluent is unused */
 

@@ -19,6 +19,7 @@
 #define SERVICE_PACE	  "pace"      /* the same, asked by a writer of bulk */
 #define SERVICE_READY	  "ready"     /* whether the member could take over (members/readiness.h) */
 #define SERVICE_CHECK	  "check"     /* its part in `collective check` (check/check.h) */
+#define SERVICE_NAMES	  "names"     /* the same for the names of BMCs */
 #define SERVICE_FINDINGS  "findings"  /* its own findings, tested now (command/roll_call.h) */
 #define SERVICE_CONFLUENT "confluent" /* a confluent that follows the agent (follow/pipes.h) */
 #define SERVICE_FAILSAFE  "failsafe"  /* whether it lacks quorum, too (follow/failsafe.h) */

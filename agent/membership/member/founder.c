@@ -535,7 +535,8 @@ static int founder_check(const struct founder *f, struct err *err)
 			"collectived");
 	if (f->config.busy(f->config.arg))
 		return err_set(err, -EBUSY, FOUNDER_BUSY);
-	if (identity_may_replace(id, err) < 0)
+	if (identity_may_replace(id, err) < 0 ||
+		identity_check_files(id, f->config.rt->conf->paths.config_dir, err) < 0)
 		return -EBUSY;
 	return founder_check_conf(f, err);
 }

@@ -11,6 +11,8 @@
 #include "base/text.h"
 #include "base/usec.h"
 #include "channel/channel.h"
+#include "channel/subject.h"
+#include "check/bmc_names.h"
 #include "check/inspector.h"
 #include "conf/conf.h"
 #include "core/roster.h"
@@ -27,7 +29,7 @@
 
 struct check {
 	struct check_env env;
-	struct inspector *questions, *periodic;
+	struct inspector *questions, *names, *periodic;
 	struct list answers;
 	unsigned n_answers;
 	struct connections *connections; /* NULL: no run is under way */
@@ -202,6 +204,7 @@ struct check *check_new(const struct check_env *env)
 
 	check->env = *env;
 	check->questions = inspector_new(env->rt->loop, argv);
+	check->names = inspector_new(env->rt->loop, argv);
 	check->periodic = inspector_new(env->rt->loop, argv);
 	check->timer = loop_timer_new(env->rt->loop, "check", check_on_timer, check);
 	list_init(&check->answers);
@@ -218,6 +221,7 @@ void check_free(struct check *check)
 	if (!check)
 		return;
 	inspector_cancel(check->request);
+	inspector_free(check->names);
 	inspector_free(check->periodic);
 	inspector_free(check->questions);
 	loop_timer_free(check->timer);
@@ -356,6 +360,13 @@ struct check_answer {
 	json *report;
 	json *unreached; /* NULL: the question is not "full" */
 	bool connecting;
+	struct {
+		struct loop_defer *slice; /* NULL: it is another question */
+		char *manager;
+		uint32_t next;
+		json *found;
+		usec_t timeout;
+	} names;
 	struct link_stream *stream; /* NULL: this member has asked */
 	check_answer_fn *done;
 	void *arg;
@@ -370,6 +381,9 @@ void check_answer_cancel(struct check_answer *a)
 	inspector_cancel(a->request);
 	json_free(a->report);
 	json_free(a->unreached);
+	loop_defer_free(a->names.slice);
+	free(a->names.manager);
+	json_free(a->names.found);
 	free(a);
 }
 
@@ -460,40 +474,104 @@ static void order_add_members(json *order, const struct check *check)
 		json_add_str(names, all[i]->name);
 }
 
-int check_answer(struct check_answer **ret, struct check *check, const json *question,
-	check_answer_fn *done, void *arg, struct err *err)
+/* True: all names were collected. A member that drives no hardware needs none. */
+static bool answer_collect_names(struct check_answer *a)
+{
+	const struct check_env *env = &a->check->env;
+	const struct api_database *database = database_api(env->database);
+	const struct roster_member *all[ROSTER_MAX];
+	const char *members[ROSTER_MAX];
+	struct bmc_names_query query = {
+		.members = members, .member = env->rt->identity->name, .manager = a->names.manager};
+	struct api_age age;
+	const struct db *db =
+		check_has_confluent(a->check) ? database->read(&age, NULL, database->arg) : NULL;
+	const unsigned n =
+		db ? roster_list(member_roster(env->parts->member), 0, NULL, all, ROSTER_MAX) : 0;
+
+	for (; query.n_members < MIN(n, ROSTER_MAX); query.n_members++)
+		members[query.n_members] = all[query.n_members]->name;
+	return !db || bmc_names_collect(db, &query, &a->names.next, a->names.found);
+}
+
+static void answer_on_names_slice(void *arg)
+{
+	struct check_answer *a = arg;
+
+	if (!answer_collect_names(a)) {
+		loop_defer_schedule(a->names.slice);
+	} else if (json_first(a->names.found)) {
+		json *order = check_order(a->check);
+
+		json_set(order, "names", TAKE(a->names.found));
+		a->request = inspector_ask(
+			a->check->names, order, a->names.timeout, answer_on_report, a);
+	} else {
+		a->report = json_new_object();
+		answer_continue(a);
+	}
+}
+
+static void answer_begin_names(struct check_answer *a, const json *question, usec_t timeout)
+{
+	a->names.manager = xstrdup_null(report_text(question, "manager"));
+	a->names.found = json_new_object();
+	a->names.timeout = timeout;
+	a->names.slice = loop_low_priority_new(a->check->env.rt->loop, answer_on_names_slice, a);
+	loop_defer_schedule(a->names.slice);
+}
+
+static int answer_begin_files(
+	struct check_answer *a, const json *question, usec_t timeout, struct err *err)
 {
 	bool full = report_flag(question, "full");
-	int64_t seconds, entries;
 	const json *folders;
-	struct check_answer *a;
+	int64_t entries;
 	json *order;
-	int rc = json_i64(question, "seconds", &seconds, err);
+	int rc = json_i64(question, "entries", &entries, err);
 
-	if (rc == 0)
-		rc = json_i64(question, "entries", &entries, err);
 	if (rc == 0)
 		rc = json_array(question, "folders", &folders, err);
 	if (rc < 0)
 		return rc;
-	if (check->n_answers >= ANSWERS_MAX)
-		return err_set(err, -EBUSY, "too many checks are running there");
-	order = check_order(check);
+	order = check_order(a->check);
 	json_set_bool(order, "full", full);
 	if (full)
-		order_add_members(order, check);
+		order_add_members(order, a->check);
 	json_set(order, "folders", json_clone(folders));
 	json_set_number(order, "entries", MAX(0, MIN(entries, ENTRIES_MAX)));
+	a->request = inspector_ask(a->check->questions, order, timeout, answer_on_report, a);
+	if (full)
+		answer_connect(a, timeout);
+	return 0;
+}
+
+int check_answer(struct check_answer **ret, struct check *check, const json *question,
+	check_answer_fn *done, void *arg, struct err *err)
+{
+	struct check_answer *a;
+	int64_t seconds;
+	int rc = json_i64(question, "seconds", &seconds, err);
+
+	if (rc < 0)
+		return rc;
+	/* Each survey has two questions. */
+	if (check->n_answers >= 2 * ANSWERS_MAX)
+		return err_set(err, -EBUSY, "too many checks are running there");
 	seconds = MAX(CHECK_SECONDS_MIN, MIN(seconds, CHECK_SECONDS_MAX));
-	*ret = a = xcalloc(1, sizeof(*a));
+	a = xmalloc(sizeof(*a));
 	*a = (struct check_answer){.check = check, .done = done, .arg = arg};
 	list_add_tail(&check->answers, &a->link);
 	check->n_answers++;
-	a->request = inspector_ask(
-		check->questions, order, (usec_t)seconds * USEC_PER_SEC, answer_on_report, a);
-	if (full)
-		answer_connect(a, (usec_t)seconds * USEC_PER_SEC);
-	return 0;
+	if (text_eq(report_text(question, "service"), SERVICE_NAMES))
+		answer_begin_names(a, question, seconds * USEC_PER_SEC);
+	else
+		rc = answer_begin_files(a, question, seconds * USEC_PER_SEC, err);
+	if (rc < 0)
+		check_answer_cancel(a);
+	else
+		*ret = a;
+	return rc;
 }
 
 /* ---- questions of other members ---- */

@@ -4,10 +4,11 @@
  * It answers the questions of a survey (check/survey.h), from this member or as a stream of the channel:
  *
  *     {"service":"check","seconds":8,"full":true,"folders":[""],"entries":200}
+ *     {"service":"names","seconds":8,"manager":"mgt2"}      see check/name_survey.h
  *
  * The answer is the report of check/inspect.h. With "full" it also has "version", "confluent", "silence", and "unreached":
  * {MEMBER:WHY}. Where confluent is set up, the cheap tests also run every CHECK_PERIOD, and their problems are findings of
- * this member. These and the questions have one process each (check/inspector.h), so a check outlives the member.
+ * this member. These and both kinds of questions have one process each (check/inspector.h), so a check outlives the member.
  */
 #ifndef CHECK_CHECK_H
 #define CHECK_CHECK_H

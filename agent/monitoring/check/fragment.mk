@@ -1,8 +1,11 @@
 agent_libagent_a_SOURCES += \
+	%D%/bmc_names.c %D%/bmc_names.h \
 	%D%/boot_image.c %D%/boot_image.h \
 	%D%/check.c %D%/check.h \
 	%D%/differences.c %D%/differences.h \
 	%D%/inspect.c %D%/inspect.h \
 	%D%/inspector.c %D%/inspector.h \
+	%D%/name_survey.c %D%/name_survey.h \
 	%D%/pending.c %D%/pending.h \
+	%D%/resolver.c %D%/resolver.h \
 	%D%/survey.c %D%/survey.h

@@ -30,6 +30,7 @@
 #include "base/usec.h"
 #include "bridge/enabled.h"
 #include "check/boot_image.h"
+#include "check/resolver.h"
 #include "conf/conf.h"
 #include "follow/ssh_key.h"
 #include "identity/address.h"
@@ -53,7 +54,7 @@ struct inspection {
 
 DEFINE_CLEANUP(DIR *, closedir)
 
-#define ORDER_MAX   ((size_t)1 << 20)
+#define ORDER_MAX   ((size_t)16 << 20)
 #define REPORT_MAX  ((size_t)16 << 20)
 #define PROBLEM_MAX 240
 #define MORE	    ", and more"
@@ -467,13 +468,46 @@ static void ports_try_web(struct inspection *in, const struct address_list *addr
 	loop_free(w.loop);
 }
 
-static void inspect_ports(struct inspection *in)
+/* A connection that takes time is no refusal: the server may be busy with a booting cluster. */
+static bool web_refuses(const char *address)
+{
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
+	const struct timeval timeout = {.tv_sec = 1};
+	CLEANUP(closep) int fd = -1;
+	struct addrinfo *ai;
+	bool refuses;
+
+	if (getaddrinfo(address, "443", &hints, &ai) != 0)
+		return true;
+	fd = socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	refuses = fd >= 0 &&
+		  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+		  connect(fd, ai->ai_addr, ai->ai_addrlen) < 0 && errno != EINPROGRESS;
+	freeaddrinfo(ai);
+	return refuses;
+}
+
+/* A request every few seconds would fill the web server's log, so this only connects. */
+static void ports_connect_web(struct inspection *in, const struct address_list *addresses)
+{
+	for (size_t i = 0; i < addresses->n; i++) {
+		if (!web_refuses(addresses->at[i]))
+			return;
+	}
+	inspect_problem(in, "web", "nothing is listening on port 443");
+}
+
+static void inspect_ports(struct inspection *in, bool full)
 {
 	struct address_list addresses;
 
 	address_list_init(&addresses, NULL, NULL, 0);
-	ports_try_udp(in, &addresses);
-	ports_try_web(in, &addresses);
+	if (full) {
+		ports_try_udp(in, &addresses);
+		ports_try_web(in, &addresses);
+	} else {
+		ports_connect_web(in, &addresses);
+	}
 	address_list_done(&addresses);
 }
 
@@ -1055,8 +1089,8 @@ static void inspect_all(struct inspection *in)
 			inspect_path(in);
 			inspect_keys(in);
 		}
-		if (serves && full && json_at(in->report, "uuid"))
-			inspect_ports(in);
+		if (serves && json_at(in->report, "uuid"))
+			inspect_ports(in, full);
 	}
 	if (full)
 		inspect_units(in);
@@ -1091,12 +1125,16 @@ int inspect_run(void)
 	reserve = MAX(0.15 * seconds, MIN(0.5 * seconds, 2.5));
 	in.until = clock_boot() + (usec_t)((seconds - reserve) * USEC_PER_SEC);
 	in.problems = json_set(report, "problems", json_new_object());
-	if (conf_check_owner(CONF_HARDWARE_FILES, in.files, &err) == 0)
+	if (json_is_object(json_at(order, "names")))
+		json_set(report, "addresses", resolver_run(json_at(order, "names"), in.until));
+	else if (conf_check_owner(CONF_HARDWARE_FILES, in.files, &err) == 0)
 		inspect_all(&in);
 	else
 		inspect_problem(
 			&in, "unreadable", "hardware.files is not safe for root: %s", err.text);
 	if (json_print(report, &output) < 0 || puts(buf_cstr(&output)) < 0)
 		return EXIT_FAILURE;
+	if (json_at(report, "addresses"))
+		_exit(fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
 	return EXIT_SUCCESS;
 }

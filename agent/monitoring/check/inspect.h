@@ -8,11 +8,12 @@
  *     address                  the one at which the other members reach this one
  *     seconds                  the time after which the process is ended
  *     serves                   a confluent is set up here
- *     full                     also try the ports, and test the units
+ *     full                     also ask the services, and test the units
  *     builtin                  the collective uses the built-in etcd
  *     members                  the names of all members; without them, published keys of others are not reported
  *     opened                   from an earlier report: these SSH keys need not be opened again
  *     folders, entries         list these folders, "" for the top, with at most so many entries in all
+ *     names                    only resolve these, and report them as `addresses` (check/resolver.h)
  *
  * An order with `folders` but without `full` asks for the listings only. The report:
  *

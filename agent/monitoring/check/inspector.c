@@ -9,7 +9,7 @@
 #include "io/child.h"
 #include "io/loop.h"
 
-#define ORDER_MAX  ((size_t)1 << 20)
+#define ORDER_MAX  ((size_t)16 << 20)
 #define REPORT_MAX ((size_t)8 << 20)
 
 struct inspector {

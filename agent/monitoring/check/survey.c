@@ -13,6 +13,7 @@
 #include "channel/subject.h"
 #include "check/check.h"
 #include "check/differences.h"
+#include "check/name_survey.h"
 #include "check/pending.h"
 #include "conf/conf.h"
 #include "core/roster.h"
@@ -45,6 +46,8 @@ struct check_survey {
 	struct loop_defer *slice;
 	struct differences *differences;
 	struct pending *pending;
+	struct name_survey *names;
+	unsigned parts; /* of the files and the names, those that are not finished */
 	check_survey_done_fn *done;
 	void *arg;
 };
@@ -61,7 +64,14 @@ struct check_survey {
  * Turns what a survey has gathered into findings, and these into the result of each test.
  */
 
-enum needs { NEEDS_NOTHING, NEEDS_CONFLUENT, NEEDS_FILES, NEEDS_SERVERS, NEEDS_PENDING };
+enum needs {
+	NEEDS_NOTHING,
+	NEEDS_CONFLUENT,
+	NEEDS_FILES,
+	NEEDS_SERVERS,
+	NEEDS_PENDING,
+	NEEDS_NAMES
+};
 
 /* The rows of a test are neighbours in the table of findings. */
 static const struct test {
@@ -84,6 +94,8 @@ static const struct test {
 		FINDING_WEB_SERVER, FINDING_BOOT_PORTS},
 	{"pending", "pending nodes can boot", NEEDS_PENDING, FINDING_PENDING_PROFILE,
 		FINDING_PENDING_HTTPS},
+	{"names", "the candidates of a node resolve the name of its BMC alike", NEEDS_NAMES,
+		FINDING_NAMES_UNKNOWN, FINDING_NAMES_LATE},
 };
 
 static const char *or_empty(const char *text)
@@ -179,6 +191,7 @@ static void judge_all(const struct check_survey *s, struct findings *list)
 		findings_add(
 			list, FINDING_FILES_DIFFER, NULL, differences_count(s->differences), NULL);
 	pending_add_findings(s->pending, list);
+	name_survey_add_findings(s->names, list);
 	/* the members and the nodes are then only those that it last knew */
 	if (member && !member_quorum(member))
 		findings_add(list, FINDING_QUORUM, self, 0, NULL);
@@ -205,6 +218,8 @@ static const char *test_skipped(const struct check_survey *s, const struct test 
 		confluent |= report_flag(s->members[i].report, "serves");
 	if (test->needs == NEEDS_PENDING)
 		return pending_count(s->pending) ? NULL : "no node is pending";
+	if (test->needs == NEEDS_NAMES)
+		return name_survey_has_names(s->names) ? NULL : "there is no such name";
 	if (test->needs == NEEDS_NOTHING || (test->needs == NEEDS_FILES && s->deploys))
 		return NULL;
 	if (!confluent)
@@ -228,8 +243,10 @@ static void answer_add_test(json *results, const struct check_survey *s, const s
 		silenced |= own && f->silenced;
 		if (test->needs == NEEDS_PENDING)
 			incomplete |= id == FINDING_QUORUM || id == FINDING_UNKNOWN;
-		if ((id == FINDING_UNCHECKED || id == FINDING_FILES_UNREADABLE) &&
-			test->needs != NEEDS_NOTHING)
+		if (test->needs == NEEDS_NAMES)
+			incomplete |= id == FINDING_UNCHECKED && !skipped;
+		else if ((id == FINDING_UNCHECKED || id == FINDING_FILES_UNREADABLE) &&
+			 test->needs != NEEDS_NOTHING)
 			incomplete |= test->needs != NEEDS_PENDING || !skipped;
 	}
 	json_set_str(object, "name", test->name);
@@ -451,6 +468,14 @@ static void survey_end_round(void *arg)
 		loop_defer_schedule(s->slice);
 }
 
+static void survey_on_part(void *arg)
+{
+	struct check_survey *s = arg;
+
+	if (--s->parts == 0)
+		s->done(survey_judge(s), s->arg);
+}
+
 static void survey_on_slice(void *arg)
 {
 	struct check_survey *s = arg;
@@ -463,7 +488,7 @@ static void survey_on_slice(void *arg)
 	if (db && !pending_continue(s->pending, db))
 		loop_defer_schedule(s->slice);
 	else
-		s->done(survey_judge(s), s->arg);
+		survey_on_part(s);
 }
 
 /* ---- life ---- */
@@ -514,6 +539,7 @@ struct check_survey *check_survey_new(
 		.slice = loop_low_priority_new(loop, survey_on_slice, s),
 		.differences = differences_new(),
 		.pending = pending_new(),
+		.parts = 2,
 		.done = done,
 		.arg = arg};
 	survey_add_members(s);
@@ -521,6 +547,7 @@ struct check_survey *check_survey_new(
 	question = survey_begin_round(s, s->n, top);
 	for (size_t i = 0; i < s->n; i++)
 		question_ask(&s->members[i], question);
+	s->names = name_survey_new(check, NULL, seconds, survey_on_part, s);
 	return s;
 }
 
@@ -533,6 +560,7 @@ void check_survey_free(struct check_survey *s)
 		json_free(s->members[i].report);
 		free(s->members[i].error);
 	}
+	name_survey_free(s->names);
 	pending_free(s->pending);
 	differences_free(s->differences);
 	loop_defer_free(s->slice);

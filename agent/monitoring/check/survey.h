@@ -1,6 +1,7 @@
 /*
  * struct check_survey: one run of `collective check`. It asks all members at once (check/check.h), then follows the folders that
- * differ (check/differences.h), goes through the pending nodes (check/pending.h), and judges all of that by the table of
+ * differ (check/differences.h), goes through the pending nodes (check/pending.h), has names resolved
+ * (check/name_survey.h), and judges all of that by the table of
  * findings. It needs no quorum, and changes nothing.
  *
  * A member that fails, or has not answered shortly after its time, is a finding: what is not known is not OK.

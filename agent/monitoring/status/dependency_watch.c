@@ -1,6 +1,7 @@
 #include "config.h"
 #include "status/dependency_watch.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "api/logins.h"
@@ -177,6 +178,28 @@ static void watch_certificates(const struct dependency_watch *w, struct dependen
 		renewal_consider(renewal);
 }
 
+static void watch_outcomes(const struct outcome_report *outcomes, struct gather *g)
+{
+	const struct outcome_verdict *nodes = &outcomes->nodes;
+	struct dependencies *d = &g->facts.depends;
+
+	if (outcomes->was_full && !outcomes->logs_error)
+		d->logs_stopped = outcomes->disk.folder;
+	if (nodes->failing) {
+		d->failing_node = nodes->node;
+		d->failing_error = nodes->error;
+	}
+	if (nodes->consoles_down)
+		d->consoles_down = gather_keep(
+			g, xasprintf("%" PRIu64 " of %" PRIu64 " consoles %s not connected: %s",
+				   nodes->consoles_down, nodes->consoles,
+				   nodes->consoles_down == 1 ? "is" : "are", nodes->down_nodes));
+	if (nodes->failed)
+		d->requests_failed = gather_keep(
+			g, xasprintf("%" PRIu64 " of %" PRIu64 " recently tried BMCs failed: %s",
+				   nodes->failed, nodes->requested, nodes->failed_nodes));
+}
+
 static void watch_hardware(struct dependency_watch *w, struct gather *g)
 {
 	const struct member_parts *parts = w->env->parts;
@@ -187,10 +210,8 @@ static void watch_hardware(struct dependency_watch *w, struct gather *g)
 	bool set_up = hardware_is_set_up(parts->hardware);
 
 	d->log_disk = outcomes->disk;
-	if (outcomes->nodes.failing && !orders_outage(parts->orders, g->facts.name)) {
-		d->failing_node = outcomes->nodes.node;
-		d->failing_error = outcomes->nodes.error;
-	}
+	if (!orders_outage(parts->orders, g->facts.name))
+		watch_outcomes(outcomes, g);
 	if (set_up && !orders_outage(parts->orders, g->facts.name))
 		d->hardware_error = hardware_warning(parts->hardware);
 	d->hardware_error_age = watch_age(w, &w->hardware_error_since, d->hardware_error);

@@ -5,6 +5,7 @@
 #include "status/gather.h"
 
 #include "base/mem.h"
+#include "identity/identity.h"
 #include "member/etcdconf.h"
 #include "status/boot_units.h"
 #include "status/first_access.h"
@@ -24,6 +25,8 @@ void gather_standalone(struct gather *g, const struct first_access *access)
 	struct boot_units units;
 	struct err err = {""};
 
+	d->restored =
+		gather_keep(g, identity_find_restored(rt->identity, rt->conf->paths.config_dir));
 	etcd->external = !conf_own_etcd(rt->conf);
 	boot_units_check(rt->conf->paths.config_dir, !etcd->external, &units);
 	d->units_disabled = gather_copy(g, units.disabled);

@@ -11,6 +11,7 @@
 #include "command/env.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
+#include "conf/conf.h"
 #include "local/builtin_etcd.h"
 #include "database/database.h"
 #include "join/join_listener.h"
@@ -571,6 +572,17 @@ static bool operation_founds(const struct operation *o, struct command *cmd, con
 	return true;
 }
 
+/* A founding or a join writes its files before the identity has them. */
+static int commands_check_identity(const struct commands *c, struct err *err)
+{
+	const struct runtime *rt = c->env->rt;
+	int rc = identity_may_replace(rt->identity, err);
+
+	if (rc < 0 || commands_busy(c) || founder_is_busy(c->env->founder))
+		return rc;
+	return identity_check_files(rt->identity, rt->conf->paths.config_dir, err);
+}
+
 static void on_collective(
 	struct api_request *req, const char *operation, const json *message, void *arg)
 {
@@ -591,7 +603,7 @@ static void on_collective(
 	} else if (operation_is_not_enabled(o, c->env)) {
 		if (!operation_founds(o, cmd, message))
 			command_fail(cmd, command_alone_error(cmd, COMMANDS_NOT_ENABLED));
-	} else if (o->flags & REPLACES && identity_may_replace(c->env->rt->identity, &err) < 0) {
+	} else if (o->flags & REPLACES && commands_check_identity(c, &err) < 0) {
 		command_fail(cmd, err.text);
 	} else {
 		o->fn(cmd, message);

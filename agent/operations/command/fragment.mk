@@ -5,6 +5,7 @@ agent_libagent_a_SOURCES += \
 	%D%/env.h \
 	%D%/installing.c %D%/installing.h \
 	%D%/jobs.c %D%/jobs.h \
+	%D%/move_advice.c %D%/move_advice.h \
 	%D%/order_change.c %D%/order_change.h \
 	%D%/roll_call.c %D%/roll_call.h \
 	%D%/row_stream.c %D%/row_stream.h

@@ -32,14 +32,20 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
+#include "check/bmc_names.h"
+#include "check/check.h"
+#include "check/name_survey.h"
 #include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "command/await.h"
 #include "command/installing.h"
 #include "command/jobs.h"
+#include "command/move_advice.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
+#include "conf/conf.h"
 #include "status/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
@@ -66,7 +72,9 @@ struct drain {
 	struct loop_timer *boots;
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
-	json *granted; /* the answer to a stop, while it is decided once more */
+	json *granted;		   /* the answer to a stop, while it is decided once more */
+	json *warnings;		   /* of the last decision */
+	struct name_survey *names; /* NULL: the names of the BMCs were not resolved */
 	bool force, wait, stop;
 	int64_t decided_at; /* as in struct order_change_spec */
 	usec_t scanned_at;
@@ -85,6 +93,8 @@ static void drain_done(void *work)
 	free(d->reason);
 	free(d->before);
 	json_free(d->granted);
+	json_free(d->warnings);
+	name_survey_free(d->names);
 }
 
 static const struct order *drain_order_of(const struct drain *d)
@@ -97,11 +107,37 @@ static void drain_on_decided(struct command *cmd, json *answer);
 
 /* ---- ending the command ---- */
 
+static void drain_add_warnings(const struct drain *d, json *end)
+{
+	CLEANUP(json_freep) json *warnings = json_clone(d->warnings);
+	CLEANUP(findings_done) struct findings names = {0};
+
+	if (d->names)
+		name_survey_add_findings(d->names, &names);
+	findings_finish(&names, d->cmd->env->rt->conf->status.silence);
+	for (size_t i = 0; i < names.n; i++) {
+		const struct finding *f = &names.at[i];
+		CLEANUP(freep) char *text = xasprintf("%s. %s", f->text, f->remedy);
+
+		/* If the drained member is late, the others' answers have nothing to be compared with. */
+		if (!f->silenced && (!text_eq(f->member, d->cmd->name) ||
+					    finding_find(f->id) == FINDING_NAMES_LATE))
+			json_add_str(warnings, text);
+	}
+	if (json_first(warnings))
+		json_set(end, "warnings", TAKE(warnings));
+}
+
 /* Answers drain_stop with a no; takes the answer. */
 static void drain_refuse_stop(struct command *cmd, json *answer)
 {
+	const struct drain *d = cmd->work;
 	json *frame = json_new_object();
 
+	/* The client asks again, and would hear nothing more of the nodes that have moved by then. */
+	json_remove(answer, "warnings");
+	if (d->counted)
+		drain_add_warnings(d, answer);
 	json_set(frame, "end", answer);
 	command_reply(cmd, frame);
 }
@@ -136,7 +172,7 @@ static void drain_stop_waiting(struct drain *d, const char *why)
 }
 
 /* A drain is often followed by a shutdown. */
-static void drain_warn_of_quorum(const struct drain *d, json *end)
+static void drain_warn_of_quorum(const struct drain *d)
 {
 	const char *name = d->cmd->name;
 	struct err err = {""};
@@ -144,7 +180,7 @@ static void drain_warn_of_quorum(const struct drain *d, json *end)
 	if (stop_voters_check(d->cmd->env->rt, d->cmd->env->parts, &name, 1, &err) == 0)
 		return;
 	err_wrap(&err, 0, "stopping %s would lose quorum", name);
-	json_add_str(json_set(end, "warnings", json_new_array()), err.text);
+	json_add_str(d->warnings, err.text);
 }
 
 /* True: the command has ended with a no. */
@@ -204,11 +240,13 @@ static void drain_finish(struct drain *d, const char *status, int64_t moved, int
 	json_set_number(end, "stay", stay);
 	if (d->before)
 		json_set_bool(end, "changed", false);
+	if (!d->stop)
+		drain_warn_of_quorum(d);
+	drain_add_warnings(d, end);
 	if (d->stop) {
 		json_set_bool(end, "can_stop", true);
 		drain_confirm_stop(d, frame, moved > 0);
 	} else {
-		drain_warn_of_quorum(d, end);
 		command_reply(d->cmd, frame);
 	}
 }
@@ -387,6 +425,30 @@ static void drain_ordered(struct command *cmd)
 
 /* ---- the order ---- */
 
+/* Resolving may have taken seconds, so the drain is decided anew. */
+static void drain_on_names(void *arg)
+{
+	struct drain *d = arg;
+
+	free(TAKE(d->before));
+	drain_go(d->cmd);
+}
+
+/* True: the members resolve the names of the BMCs first. The nodes of a member that is gone should not wait for that. */
+static bool drain_awaits_names(struct drain *d)
+{
+	const struct command *cmd = d->cmd;
+	const struct roster_member *m =
+		roster_find(member_roster(cmd->env->parts->member), cmd->name);
+	const struct db *db = command_db(d->cmd, NULL);
+
+	if (d->names || !m || !m->is_active || !db || !bmc_names_may_exist(db, cmd->name))
+		return false;
+	d->names =
+		name_survey_new(cmd->env->check, cmd->name, CHECK_SECONDS_MIN, drain_on_names, d);
+	return true;
+}
+
 static void drain_give_order(struct drain *d)
 {
 	CLEANUP(freep) char *path = xasprintf(KEY_DRAINS "%s", d->cmd->name);
@@ -401,6 +463,8 @@ static void drain_give_order(struct drain *d)
 		.member = d->cmd->name,
 	};
 
+	if (drain_awaits_names(d))
+		return;
 	/* An order without a reason inherits that of an earlier plain drain. */
 	if (!d->reason && drain_order_of(d) && !drain_order_of(d)->stop &&
 		*drain_order_of(d)->reason)
@@ -443,6 +507,7 @@ static void drain_on_scanned(int rc, const char *why, struct node_scan *scan, vo
 			n == 1 ? "it stays" : "they stay", d->cmd->name);
 		return;
 	}
+	move_advice_add(d->cmd->env, scan, d->warnings);
 	node_scan_free(TAKE(d->scan));
 	if (d->force)
 		drain_give_order(d);
@@ -456,6 +521,7 @@ static void drain_on_decided(struct command *cmd, json *answer)
 {
 	struct drain *d = cmd->work;
 	const struct order *held = orders_stop(cmd->env->parts->orders, cmd->name);
+	const json *warning;
 	bool yes;
 
 	if (json_bool(answer, "can_stop", &yes, NULL) < 0 || !yes) {
@@ -464,6 +530,8 @@ static void drain_on_decided(struct command *cmd, json *answer)
 		drain_refuse_stop(cmd, answer);
 		return;
 	}
+	json_foreach (warning, json_at(answer, "warnings"))
+		json_add(d->warnings, json_clone(warning));
 	json_free(answer);
 	if (d->granted) {
 		if (!held)
@@ -507,6 +575,8 @@ static void drain_go(struct command *cmd)
 	struct etcd_sync_status sync;
 	struct err err = {""};
 
+	json_free(d->warnings);
+	d->warnings = json_new_array();
 	if (d->stop) {
 		member_sync_status(cmd->env->parts->member, &sync);
 		d->decided_at = MAX(sync.revision, 1);

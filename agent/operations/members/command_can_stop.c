@@ -2,7 +2,7 @@
  * can_stop: whether some members may be stopped together (core/stopping.h). Changes nothing.
  *
  *     {"operation":"can_stop","members":[NAME,…],"force":BOOL}
- *     {"can_stop":BOOL,"members":[NAME,…],"reasons":[{"id":WORD,"text":TEXT},…],"notes":[TEXT,…]}
+ *     {"can_stop":BOOL,"members":[NAME,…],"reasons":[{"id":WORD,"text":TEXT},…],"notes":[TEXT,…],"warnings":[TEXT,…]}
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
  * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h), and has
@@ -20,6 +20,7 @@
 #include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "command/move_advice.h"
 #include "members/readiness.h"
 #include "command/installing.h"
 #include "command/jobs.h"
@@ -62,6 +63,7 @@ struct can_stop {
 	struct err unknown, alarm;
 	struct node_scan *scan;
 	struct stopping facts;
+	json *warnings;
 	struct roll_call *starts;
 	unsigned questions; /* of jobs and starts, those that are open */
 };
@@ -78,6 +80,7 @@ void can_stop_free(struct can_stop *w)
 	if (!w)
 		return;
 	can_stop_end_polls(w);
+	json_free(w->warnings);
 	jobs_free(w->jobs);
 	roll_call_free(w->starts);
 	node_scan_free(w->scan);
@@ -171,6 +174,8 @@ static void can_stop_answer(struct can_stop *w)
 		json_add_str(names, w->without[i]);
 	json_set(answer, "reasons", lists.reasons);
 	json_set(answer, "notes", lists.notes);
+	if (json_first(w->warnings))
+		json_set(answer, "warnings", TAKE(w->warnings));
 	w->cmd->decision = NULL;
 	w->decided(w->cmd, answer);
 	can_stop_free(w);
@@ -250,11 +255,9 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 			continue;
 		members[moves[i].from].gives++;
 		to->gets++;
-		/* If the nodes fail at both, as when the racks have no power, the stop costs nothing. */
-		if (planner_member(planner, moves[i].to)->failing && !from->failing && !to->error &&
-			!w->force)
-			to->error = "most nodes that it has recently tried are failing";
 	}
+	w->warnings = json_new_array();
+	move_advice_add(w->cmd->env, scan, w->warnings);
 	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
 	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
 	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);

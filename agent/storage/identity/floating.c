@@ -15,7 +15,6 @@
 
 #define FILE_MAX  ((size_t)1 << 20)
 #define FILES_MAX 64 /* this also ends a loop of includes */
-#define BLANKS	  " \t\""
 
 struct parser {
 	struct floating *found;
@@ -72,15 +71,15 @@ static bool parser_meets(const struct parser *p, const char *condition)
 static void parse_line(struct parser *p, const char *path, char *line)
 {
 	bool first = true; /* later words of a line may be a broadcast address or a peer */
-	char *rest, *word;
+	char *rest = line, *word;
 
 	line[strcspn(line, "#!")] = '\0';
-	for (word = strtok_r(line, BLANKS, &rest); word; word = strtok_r(NULL, BLANKS, &rest)) {
+	while ((word = text_take_word(&rest))) {
 		if (first && *word == '@') {
 			if (!parser_meets(p, word + 1))
 				return;
 		} else if (first && text_starts(word, "include")) {
-			word = strtok_r(NULL, BLANKS, &rest);
+			word = text_take_word(&rest);
 			if (word)
 				parse_include(p, path, word);
 			return;

@@ -12,7 +12,9 @@
 #include "base/text.h"
 #include "base/textfile.h"
 #include "base/writes.h"
+#include "conf/conf.h"
 #include "identity/install.h"
+#include "identity/relocate.h"
 
 #define FOUNDING "cfg/founding"
 
@@ -208,6 +210,35 @@ int identity_load(struct identity **ret, const char *config_dir, const char *con
 		return rc;
 	*ret = TAKE(id);
 	return 0;
+}
+
+char *identity_find_restored(const struct identity *id, const char *config_dir)
+{
+	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_BUNDLE);
+	CLEANUP(bundle_freep) struct bundle *found = NULL;
+
+	if (id->confluents || (id->bundle && !id->bundle->alone))
+		return NULL;
+	if (text_eq(config_dir, CONF_PRIVATE_FOLDER) &&
+		relocate_has_roots_bundle(CONF_SHARED_FOLDER))
+		return xstrdup(CONF_SHARED_FOLDER "/" INSTALL_BUNDLE);
+	if (!id->bundle)
+		return file_exists(path) && !is_database(path) ? TAKE(path) : NULL;
+	(void)!load_bundle(config_dir, INSTALL_BUNDLE, &found, NULL);
+	return found && !text_eq(found->id, id->bundle->id) ? TAKE(path) : NULL;
+}
+
+int identity_check_files(const struct identity *id, const char *config_dir, struct err *err)
+{
+	CLEANUP(freep) char *bundle = identity_find_restored(id, config_dir);
+	CLEANUP(freep) char *key = file_join(config_dir, INSTALL_KEY);
+
+	if (!bundle && (id->key || !file_exists(key)))
+		return 0;
+	return err_set(err, -EBUSY,
+		"%s was put in place after collectived had started, and is not overwritten: "
+		"systemctl restart collectived",
+		bundle ? bundle : key);
 }
 
 void identity_public(const struct identity *id, char ret[PRIVKEY_PUBLIC_MAX + 1])

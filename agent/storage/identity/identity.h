@@ -48,6 +48,12 @@ int identity_load_key(
 	struct identity *id, const char *config_dir, const char *file, struct err *err) MUST_CHECK;
 /* -EBUSY: the files of the identity are confluent's; the text has the remedy. */
 int identity_may_replace(const struct identity *id, struct err *err) MUST_CHECK;
+/* Returns the path of a bundle that was put in place after id was loaded; new. NULL: there is none. It reads no file on a member
+ * of several, whose lease a slow disk could cost. */
+char *identity_find_restored(const struct identity *id, const char *config_dir);
+/* -EBUSY: there is such a bundle, or a key that id lacks, and only a restart takes it up. */
+int identity_check_files(
+	const struct identity *id, const char *config_dir, struct err *err) MUST_CHECK;
 /* The public key in the form of privkey_public(); "" without a key. */
 void identity_public(const struct identity *id, char ret[PRIVKEY_PUBLIC_MAX + 1]);
 /* Wipes the secrets. */

@@ -244,7 +244,7 @@ static bool relocate_is_roots(const char *folder, const char *name)
 
 /* Confluent's user can write to its folder, and must not be able to replace a membership. A bundle is of no use
  * without the other files of its member, so none of them may be another user's. */
-static bool relocate_has_roots_bundle(const char *folder)
+bool relocate_has_roots_bundle(const char *folder)
 {
 	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
 	struct stat st;

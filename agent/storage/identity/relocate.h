@@ -27,6 +27,8 @@
 bool relocate_wanted(const char *from);
 /* True: the new folder is in use, and confluent's has nothing of a membership any more. */
 bool relocate_done(const char *from, const char *to);
+/* True: confluent's folder has a restored backup, which the next start takes. */
+bool relocate_has_roots_bundle(const char *folder);
 /* Returns 1 if files were moved. After an error the old folder is complete unless the new one has cfg/.
  * warning: set if files were found and not used. */
 int relocate(const char *from, const char *to, const char *stamp, struct err *warning,

@@ -1,9 +1,8 @@
 """etc/playbook.yml on a head node and a diskless service node, with the real confluent, nginx and tftpd. The agent is
-part of the image. These machines have no SSH server, so Ansible's `ssh` enters their namespaces."""
+part of the image."""
 
 import json
 import os
-import pathlib
 import re
 import shutil
 
@@ -12,29 +11,11 @@ import pytest
 from harness.confluent import is_older_than
 from harness.confluent_machine import Room, Server
 from harness.confluent_steps import SIGN, repeat
-from harness.machine import ENTER, ENVIRONMENT
-from harness.paths import TOP
-from harness.process import Process
+from harness.playbook import play
 from harness.required import missing
-from harness.wait import wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
-# Confluent 4 needs a later pysnmp than that of Debian 12, which CONFLUENT then has among its own modules.
-MODULES = "" if is_older_than(4) else "PYTHONPATH=/opt/confluent/lib/python"
-SSH = f"""#!/bin/bash
-pid=$(cat "$HOME/${{@: -2:1}}.pid") && [ -e /proc/$pid/ns/mnt ] || exit 255
-exec nsenter -t $pid {' '.join(ENTER)} -- {' '.join(ENVIRONMENT)} {MODULES} sh -c "${{@: -1}}"
-"""
-CONFIGURATION = """[defaults]
-inventory = {0}/inventory
-remote_user = root
-interpreter_python = /usr/bin/python3
-[ssh_connection]
-pipelining = true
-ssh_args =
-ssh_executable = {0}/ssh
-"""
 NGINX = """user confluent;
 pid /run/nginx.pid;
 events {}
@@ -87,7 +68,6 @@ class Deployer(Server):
             self.write("/etc/httpd/conf.d/ssl.conf", APACHE)
         repeat(self, "nodelist")
         self.install_agent()
-        pathlib.Path(self.room.folder, f"{self.name}.pid").write_text(self._first_process())
 
 
 class Rack(Room):
@@ -96,7 +76,6 @@ class Rack(Room):
 
     def boot_blank(self):
         former = self.servers["sn1"]
-        os.unlink(f"{self.folder}/sn1.pid")
         former.kill()
         former.names.close()
         shutil.rmtree(former.disk)
@@ -106,20 +85,8 @@ class Rack(Room):
 
     def play(self, *arguments):
         """Returns the number of changes."""
-        ansible = Process("ansible",
-                          ["ansible-playbook", f"{TOP}/etc/playbook.yml", "-e", "time_limit=90s", *arguments],
-                          env={"PATH": os.environ["PATH"], "HOME": self.folder, "LANG": "C.UTF-8"})
-        try:
-            while ansible.running:
-                machine = self.servers["sn1"].process
-                wait_until(lambda: not (ansible.running and machine.running), 900, "the playbook to end, or a reboot")
-                if not machine.running:
-                    self.boot_blank()
-        finally:
-            ansible.kill()
-            print(ansible.text)
-        assert ansible.popen.returncode == 0
-        return sum(map(int, re.findall(r" changed=(\d+)", ansible.text)))
+        text = play(self, "[collective]\nmgt1\n[service_nodes]\nsn1\n", lambda _: self.boot_blank(), *arguments)
+        return sum(map(int, re.findall(r" changed=(\d+)", text)))
 
 
 @pytest.fixture(name="rack")
@@ -129,11 +96,6 @@ def make_rack():
             missing(f"{program} is not installed")
     rack = Rack()
     try:
-        folder = pathlib.Path(rack.folder)
-        (folder / "inventory").write_text("[collective]\nmgt1\n[service_nodes]\nsn1\n")
-        (folder / ".ansible.cfg").write_text(CONFIGURATION.format(folder))
-        (folder / "ssh").write_text(SSH)
-        (folder / "ssh").chmod(0o755)
         rack.boot()
         for server in rack.servers.values():
             server.start_image()

@@ -60,7 +60,8 @@ def test_typed_commands_are_ours_while_the_agent_serves(server):
     assert "--json" not in server.type("nodelist --help") + server.terminal("CONFLUENT_HOST=mgt2 nodelist --help")
 
     for command in COMMANDS:
-        assert options(server.type(f"{command} --help")) <= options(server.terminal(f"{command} --help")), command
+        theirs = options(server.type(f"{command} --help")) - {"-h", "--help"}
+        assert theirs <= options(server.terminal(f"{command} -h")), command
     server.write("/root/batch", "location.rack=7\n")
     for line in LINES:
         assert server.type(line) in server.terminal(line), line

@@ -183,6 +183,9 @@ class Room:
         self.boot_servers()
         for server in self.servers.values():
             server.write("/usr/bin/ssh", SSH, "0755")
+        self.connect_consoles()
+
+    def connect_consoles(self):
         host = self.wire.host("nodes")
         self.serial = Serial(host.run(Serial.listen))
         self.serial.address = f"{host.ip}:{self.serial.port}"

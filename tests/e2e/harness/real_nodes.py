@@ -102,7 +102,7 @@ class Deployer(Plugged):
 
     def initialize(self):
         self.shell("for n in 1 2 3 4 5 6; do echo 10.1.0.10$n n$n; done >>/etc/hosts; mkdir -p /etc/ssh\n"
-                   "ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519")
+                   "ssh-keygen -q -t ed25519 -N '' -f ~root/.ssh/id_ed25519")
         self.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
 
     def holds(self, address):

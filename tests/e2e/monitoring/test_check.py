@@ -55,7 +55,7 @@ def start(make_site, etcd, **kwargs):
     site.confluents.start()
     assert results(wait_ok(site.agents[0])) == {
         "members": "ok", "programs": "ok", "files": "skipped", "initialize": "skipped", "images": "skipped",
-        "services": "skipped", "pending": "skipped"}
+        "services": "skipped", "pending": "skipped", "names": "skipped"}
     site.confluents.deploy()
     return site
 
@@ -221,6 +221,7 @@ def test_services_are_asked_what_a_node_asks(dep):
     expect_finding("tftp", report, "mgt2", "ipxe.efi")
     expect_finding("web_certificate", report, "mgt3", three.agent.host.ip)
     assert len(report["findings"]) == 5
+    assert wait_finding(two.agent, "web_server", "mgt1", DEADLINE)["text"].endswith("nothing is listening on port 443")
 
 
 @pytest.mark.stand_in

@@ -38,7 +38,8 @@ def metrics(server):
 def restart_until_ok(site, *servers):
     for server in servers:
         results.restart_confluent(server)
-    wait_no_finding(site.agents[0], "outage", deadline=60)
+    for finding in ("outage", "logs_stopped"):
+        wait_no_finding(site.agents[0], finding, deadline=60)
     site.heal()
     shipped.wait(site, results.Logging(site).has_gone_on, "all consoles to be logged")
     assert results.power_errors(site.servers[0]) == {}
@@ -59,8 +60,10 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
         assert {"collective_bmcs_tried 2", "collective_bmcs_failed 2"} <= metrics(mgt2)
         holds_for(lambda: managed(site, mgt2) == ["n2", "n5"], DELAY + 2, "mgt2 keeps its nodes")
         site.run("nodeattrib n3 collective.managercandidates=mgt2,mgt3")
-        refusal = mgt1.agent.collective("status", "--can-stop", "mgt3")
-        assert refusal.rc != 0 and "recently tried are failing" in refusal.out, refusal
+        numbers = wait_finding(mgt1.agent, "requests_failed", "mgt2")
+        assert (numbers["level"], numbers["text"]) == ("notice", "mgt2: 2 of 2 recently tried BMCs failed: n[2,5]")
+        advice = mgt1.agent.collective("status", "--can-stop", "mgt3")
+        assert advice.rc == 0 and "mgt2 gets 1 node, although" in advice.err and numbers["text"] in advice.err, advice
         site.run("nodeattrib n3 -c collective.managercandidates")
         assert mgt1.agent.collective("drain", "mgt3").rc == 0
         assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
@@ -99,6 +102,7 @@ def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
         mgt3.start("confluent")
         for server in mgt2, mgt3:
             assert wait_finding(mgt1.agent, "nodes_failing", server.title, CONSOLES)["text"].endswith("disconnected")
+            assert ": 2 of 2 consoles are not" in wait_finding(mgt1.agent, "consoles_down", server.title)["text"]
             assert {"collective_consoles_down 2", "collective_bmcs_tried 0"} <= metrics(server)
         assert findings(mgt1.agent, "nodes_failing", "mgt1") == []
     wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
@@ -107,24 +111,27 @@ def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
 @pytest.mark.confluent
 @pytest.mark.essential
 @pytest.mark.takes(50)
-def test_a_full_log_disk_is_announced_and_is_an_outage_until_confluent_restarts(new_site):
+def test_a_full_log_disk_is_reported_and_gets_no_confluent_killed(new_site):
     site = results.start(new_site, hardware={"delay": DELAY})
     mgt1, mgt2, mgt3 = site.servers
     with open(mgt1.logs / "filler", "wb") as filler:
         os.posix_fallocate(filler.fileno(), 0, SIZE * 92 // 100)
     assert "backup_count" in wait_finding(mgt3.agent, "log_disk", "mgt1")["remedy"]
     assert findings(mgt3.agent, "outage") == []
-    # The pause keeps the guard from killing confluent.
-    assert mgt3.agent.collective("pause").rc == 0
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2):
         for server in mgt1, mgt2:
             assert " full" in wait_finding(mgt3.agent, "outage", server.title)["text"]
+        wait_until(lambda: managed(site, mgt3) == results.NODES, 90, "the nodes to move")
     wait_no_finding(mgt3.agent, "log_disk", deadline=60)
-    holds_for(lambda: len(findings(mgt3.agent, "outage")) == 2, DELAY, "both outages go on")
-    with mgt1.may_lose("confluent"), mgt2.may_lose("confluent"):
-        assert mgt3.agent.collective("resume").rc == 0
-        wait_until(lambda: managed(site, mgt3) == results.NODES, 60, "the nodes to move")
-        restart_until_ok(site, mgt1, mgt2)
+    for server in mgt1, mgt2:
+        # Confluent 3 goes on refusing all requests.
+        if server.version >= "4":
+            assert "restart confluent" in wait_finding(mgt3.agent, "logs_stopped", server.title, 60)["remedy"]
+        else:
+            wait_finding(mgt3.agent, "outage", server.title)
+    shipped.supervise(site, DELAY)
+    assert "killed" not in mgt3.agent.collective("history").out
+    restart_until_ok(site, mgt1, mgt2)
 
 
 @pytest.mark.confluent

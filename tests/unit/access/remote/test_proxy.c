@@ -95,7 +95,8 @@ static void connect_links(void)
 /* access: of the clients on mgt1. */
 static void start(enum api_access access)
 {
-	const struct api_options options = {.authorize = api_authorize, .connections = 1000};
+	const struct api_options options = {
+		.authorize = api_authorize, .connections = 4 * API_CONNECTIONS_MAX};
 	struct proxies_config config = {.name = "mgt1"};
 
 	api_start(&options, NULL);

@@ -5,5 +5,6 @@ UNIT_TESTS += %D%/test_follow
 	-Wl,--wrap=database_accounts -Wl,--wrap=accounts_uuid -Wl,--wrap=keyring_behind \
 	-Wl,--wrap=master_key_new -Wl,--wrap=master_key_free -Wl,--wrap=hello_read \
 	-Wl,--wrap=program_set_loading -Wl,--wrap=program_shut_down -Wl,--wrap=member_fence \
+	-Wl,--wrap=orders_stop \
 	-Wl,--wrap=orders_pause -Wl,--wrap=history_shutdown -Wl,--wrap=guard_kill -Wl,--wrap=kill \
 	-Wl,--wrap=servers_watch_is_deploying

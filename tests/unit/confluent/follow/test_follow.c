@@ -109,6 +109,11 @@ WRAP(const void *, orders_pause, void)
 	return NULL;
 }
 
+WRAP(const void *, orders_stop, void)
+{
+	return NULL;
+}
+
 WRAP(int64_t, history_shutdown, void)
 {
 	return 0;

@@ -126,6 +126,34 @@ START_TEST(a_login_that_may_be_older_than_the_failure_does_not_end_it)
 }
 END_TEST
 
+START_TEST(a_few_dead_nodes_are_named)
+{
+	consoles(1, 300, OUTCOME_CONSOLE_CONNECTED);
+	consoles(41, 52, OUTCOME_CONSOLE_DOWN);
+	now += OUTCOMES_CONNECT;
+	consoles(41, 52, OUTCOME_CONSOLE_DOWN);
+	request(7, 7, "Bad Credentials");
+	ck_assert(!is_failing() && verdict.consoles == 300 && verdict.consoles_down == 12);
+	ck_assert_str_eq(verdict.down_nodes, "n[41:52]");
+	ck_assert_str_eq(verdict.failed_nodes, "n7");
+}
+END_TEST
+
+START_TEST(a_new_login_is_dated_between_two_visits)
+{
+	struct outcome_login login = {0};
+
+	outcome_login_note(&login, 1, 100);
+	outcome_login_note(&login, 1, 105);
+	ck_assert_int_eq(login.changed_after, 0);
+	outcome_login_note(&login, 2, 110);
+	outcome_login_note(&login, 2, 115);
+	ck_assert(login.changed_after == 105 && login.changed_before == 110);
+	outcome_login_note(&login, 2, 50);
+	ck_assert_int_eq(login.changed_after, 0);
+}
+END_TEST
+
 START_TEST(the_example_stays_while_it_holds)
 {
 	consoles(1, 10, OUTCOME_NO_CONSOLE);
@@ -152,6 +180,8 @@ static Suite *make_suite(void)
 	tcase_add_test(t, consoles_get_time_to_connect);
 	tcase_add_loop_test(t, it_ends_with_a_request_a_console_or_time, 0, 3);
 	tcase_add_loop_test(t, a_login_that_may_be_older_than_the_failure_does_not_end_it, 0, 2);
+	tcase_add_test(t, a_few_dead_nodes_are_named);
+	tcase_add_test(t, a_new_login_is_dated_between_two_visits);
 	tcase_add_test(t, the_example_stays_while_it_holds);
 	suite_add_tcase(s, t);
 	return s;

@@ -161,8 +161,8 @@ START_TEST(a_configured_program_runs_only_after_the_test_of_ownership)
 		file_replace_unsynced(etcd, script, strlen(script), owners[_i].mode, NULL), 0);
 	ck_assert(file_make_folder(out, 0777, NULL) == 0 && chmod(folder, 0755) == 0);
 	/* without root, or in a user namespace, there are no other users */
-	if (geteuid() == 0 && chown(etcd, owners[_i].owner, (gid_t)-1) == 0 &&
-		seteuid(owners[_i].user) == 0) {
+	if (!suite_skips(geteuid() != 0, SUITE_NEEDS_ROOT) &&
+		chown(etcd, owners[_i].owner, (gid_t)-1) == 0 && seteuid(owners[_i].user) == 0) {
 		struct installed *installed;
 
 		ck_assert_int_eq(loop_new(&config.loop, NULL), 0);

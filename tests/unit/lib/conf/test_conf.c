@@ -382,7 +382,7 @@ START_TEST(only_root_may_choose_a_folder_of_another_user)
 
 	ck_assert_int_eq(mkdir(theirs, 0755), 0);
 	ck_assert_int_eq(loaded(direct), 0);
-	if (geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0)
+	if (suite_skips(geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0, SUITE_NEEDS_ROOT))
 		return;
 	ck_assert_int_eq(loaded(direct), 0);
 	ck_assert_int_eq(symlink(file, link), 0);
@@ -403,7 +403,7 @@ START_TEST(folders_of_a_third_user_work_as_before)
 	CLEANUP(freep) char *theirs = file_join(folder, "theirs");
 
 	ck_assert_int_eq(mkdir(theirs, 0755), 0);
-	if (geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0)
+	if (suite_skips(geteuid() != 0 || chown(theirs, 12345, (gid_t)-1) < 0, SUITE_NEEDS_ROOT))
 		return;
 	for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
 		CLEANUP(freep)
@@ -426,7 +426,7 @@ START_TEST(only_root_may_choose_a_free_name_in_tmp)
 	CLEANUP(freep) char *text = xasprintf("hardware: { bridge = \"%s.sock\"; };", folder);
 
 	ck_assert_int_eq(loaded(text), 0);
-	if (geteuid() != 0 || chown(folder, 12345, (gid_t)-1) < 0)
+	if (suite_skips(geteuid() != 0 || chown(folder, 12345, (gid_t)-1) < 0, SUITE_NEEDS_ROOT))
 		return;
 	ck_assert_int_eq(loaded(text), -EINVAL);
 	expect_problem(0, "can be created or written to by any user");

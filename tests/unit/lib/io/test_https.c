@@ -330,9 +330,8 @@ static bool replace_system_cas(const char *certificate)
 		X509_subject_name_hash(x));
 	X509_free(x);
 	BIO_free(bio);
-	if (unshare(CLONE_NEWNS) < 0 && unshare(CLONE_NEWUSER | CLONE_NEWNS) < 0)
+	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
 		return false;
-	ck_assert_int_eq(mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	if (!built->capath) {
 		in_folder("system.pem", path);
 		ck_assert_int_eq(mount(path, built->cainfo, NULL, MS_BIND, NULL), 0);
@@ -353,10 +352,8 @@ START_TEST(with_a_ca_of_our_own_those_of_the_system_do_not_count)
 	SSL_CTX_free(server.context);
 	server_use(&strangers[0]);
 	save("system.pem", other.certificate);
-	if (!replace_system_cas(other.certificate)) {
-		puts("no mounts of its own for this user: the system's CAs are not tried");
+	if (suite_skips(!replace_system_cas(other.certificate), "it needs the right to mount"))
 		return;
-	}
 	server_start();
 	request_to("127.0.0.1", NULL, NULL, NULL);
 	check_ok();

@@ -131,6 +131,19 @@ START_TEST(a_program_that_was_spared_has_the_whole_delay_for_its_restart)
 }
 END_TEST
 
+START_TEST(a_program_that_answers_closes_its_consoles_without_a_kill)
+{
+	facts.answers = true;
+	facts.consoles_ended = false;
+	run(false, S(1000));
+	ck_assert(outage.level == OUTAGE_DOWN && outage.suspended && !outage.kill);
+	ck_assert(outage.wakeup != USEC_NEVER);
+	facts.consoles_ended = true;
+	pass(1);
+	ck_assert(outage.level == OUTAGE_FAILED && !outage.kill);
+}
+END_TEST
+
 START_TEST(a_server_without_a_program_has_no_outage)
 {
 	facts.set_up = false;
@@ -224,6 +237,7 @@ static Suite *outage_suite(void)
 	tcase_add_test(tc, nodes_stay_until_the_consoles_have_ended);
 	tcase_add_test(tc, nothing_is_killed_during_a_pause);
 	tcase_add_test(tc, a_program_that_was_spared_has_the_whole_delay_for_its_restart);
+	tcase_add_test(tc, a_program_that_answers_closes_its_consoles_without_a_kill);
 	tcase_add_test(tc, a_server_without_a_program_has_no_outage);
 	tcase_add_test(tc, a_restart_of_the_agent_neither_ends_an_outage_nor_prolongs_it);
 	tcase_add_test(tc, a_short_delay_shortens_the_grace_time);

@@ -172,7 +172,7 @@ START_TEST(programs_of_other_users_are_refused)
 {
 	CLEANUP(freep) char *path = file_join(root, "leader");
 
-	if (geteuid() != 0)
+	if (suite_skips(geteuid() != 0, SUITE_NEEDS_ROOT))
 		return;
 	make("leader", 0755);
 	ck_assert_int_eq(chown(path, 12345, 0), 0);

@@ -382,7 +382,8 @@ static bool give_away(const char *name)
 {
 	CLEANUP(freep) char *path = path_of(name);
 
-	return geteuid() == 0 && nftw(path, give_file, 8, FTW_PHYS) == 0;
+	return !suite_skips(geteuid() != 0, SUITE_NEEDS_ROOT) &&
+	       nftw(path, give_file, 8, FTW_PHYS) == 0;
 }
 
 static void expect_member_unchanged(const char *warned)
