@@ -138,8 +138,8 @@ bool ask_is_yes(struct call *call, FILE *out)
 
 	fflush(out);
 	rest = line = ask_read_line(call->in);
-	word = text_take_word(&rest);
-	return word && !text_take_word(&rest) &&
+	word = text_take_word(&rest, " \t\r\n");
+	return word && !text_take_word(&rest, " \t\r\n") &&
 	       (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 

@@ -31,12 +31,12 @@ bool text_starts(const char *s, const char *prefix)
 	return text_after(s, prefix) != NULL;
 }
 
-char *text_take_word(char **rest)
+char *text_take_word(char **rest, const char *blanks)
 {
 	char *word;
 
 	do
-		word = strsep(rest, " \t\r\n");
+		word = strsep(rest, blanks);
 	while (word && !*word);
 	return word;
 }

@@ -39,8 +39,8 @@ const char *text_after(const char *s, const char *prefix);
 /* Strips blanks and line ends on both sides of s. *len is the length of s, then that of the
  * result. */
 const char *text_trim(const char *s, size_t *len);
-/* Terminates the next word in place, and moves *rest behind it. NULL: only white space is left. */
-char *text_take_word(char **rest);
+/* Terminates the next word in place, and moves *rest behind it. NULL: only blanks are left. */
+char *text_take_word(char **rest, const char *blanks);
 
 /* The length of the UTF-8 character at the beginning of s, of which left bytes (at least one)
  * remain. 0: no valid character (RFC 3629: shortest form only, no surrogates, nothing above

@@ -18,6 +18,7 @@
 
 #define THREADS 16
 #define POLL	(5 * USEC_PER_MSEC)
+#define BLANKS	" \t\r\n"
 
 struct host {
 	char address[INET6_ADDRSTRLEN];
@@ -68,8 +69,8 @@ static void resolver_read_line(char *line)
 	char *rest = lower(line);
 
 	line[strcspn(line, "#")] = '\0';
-	address = text_take_word(&rest);
-	while (address && (name = text_take_word(&rest))) {
+	address = text_take_word(&rest, BLANKS);
+	while (address && (name = text_take_word(&rest, BLANKS))) {
 		if (!noderange_list_find(&names, name, strlen(name), &number))
 			continue;
 		host_look_up(&hosts[number], address, AI_NUMERICHOST);

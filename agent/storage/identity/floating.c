@@ -15,6 +15,7 @@
 
 #define FILE_MAX  ((size_t)1 << 20)
 #define FILES_MAX 64 /* this also ends a loop of includes */
+#define BLANKS	  " \t\""
 
 struct parser {
 	struct floating *found;
@@ -74,12 +75,12 @@ static void parse_line(struct parser *p, const char *path, char *line)
 	char *rest = line, *word;
 
 	line[strcspn(line, "#!")] = '\0';
-	while ((word = text_take_word(&rest))) {
+	while ((word = text_take_word(&rest, BLANKS))) {
 		if (first && *word == '@') {
 			if (!parser_meets(p, word + 1))
 				return;
 		} else if (first && text_starts(word, "include")) {
-			word = text_take_word(&rest);
+			word = text_take_word(&rest, BLANKS);
 			if (word)
 				parse_include(p, path, word);
 			return;
