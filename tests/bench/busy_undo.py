@@ -1,7 +1,7 @@
 """What an undo costs behind a busy day, on three members with the built-in etcd.
 
-A cron job sets four attributes of all nodes again and again, and a loop pushes the commands out of the history. The undos
-are of one attribute each. Another member writes all the time."""
+A cron job sets four attributes of all nodes again and again, and a loop pushes the commands out of the history. The
+undos are of one attribute each. Another member writes all the time."""
 
 import argparse
 import glob

@@ -1,5 +1,5 @@
-"""Many commands at once at one member's socket: how long they take, how many fail, and the memory of the agents. Each has
-a node of its own, which another member manages. Both have a real confluent; the nodes have no BMC."""
+"""Many commands at once at one member's socket: how long they take, how many fail, and the memory of the agents. Each
+has a node of its own, which another member manages. Both have a real confluent; the nodes have no BMC."""
 
 import argparse
 import time

@@ -1,6 +1,6 @@
-"""How soon writes work again after the network between three voters has dropped all packets, and whether a large snapshot
-reaches a learner over a slow link. The first needs timeouts on etcd's streams, and the second must not suffer from
-them."""
+"""How soon writes work again after the network between three voters has dropped all packets, and whether a large
+snapshot reaches a learner over a slow link. The first needs timeouts on etcd's streams, and the second must not suffer
+from them."""
 
 import argparse
 import concurrent.futures

@@ -1,4 +1,4 @@
-"""A site as it is after years: a dark rack, dead BMCs, nodes without consoles, diskless nodes, and one that installs."""
+"""A site after years: a dark rack, dead BMCs, nodes without consoles, diskless nodes, and one that installs."""
 
 import json
 
@@ -39,7 +39,8 @@ def make_room():
 
 def wait_said(server, command, text, said=True):
     def holds():
-        texts = "\n".join(row["text"] for row in json.loads(server.login(f"collective {command} --json")[1])["findings"])
+        report = json.loads(server.login(f"collective {command} --json")[1])
+        texts = "\n".join(row["text"] for row in report["findings"])
         assert (text in texts) == said, texts
         return True
     wait_until(holds, 120, f"{command} {'to say' if said else 'not to say'} '{text}'", every=2)
