@@ -367,6 +367,14 @@ static bool follow_starting(void *self)
 	return f->starting;
 }
 
+static bool follow_consoles_closed(void *self)
+{
+	const struct follow *f = self;
+	const struct allow *allow = &f->permit.allow;
+
+	return !allow->consoles && allow->serial && f->facts.bridge.closed == allow->serial;
+}
+
 static const char *follow_warning(void *self)
 {
 	const struct follow *f = self;
@@ -1063,6 +1071,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.info = follow_info,
 		.trouble = follow_trouble,
 		.starting = follow_starting,
+		.consoles_closed = follow_consoles_closed,
 		.warning = follow_warning,
 		.free = follow_free,
 		.self = f,

@@ -353,6 +353,8 @@ static struct outage_inspection hardware_on_inspect(void *arg)
 		hardware->set_up = true;
 		found.error = trouble ? trouble : hardware_impairment(hardware);
 		found.impaired = found.error && !trouble;
+		found.consoles_closed = hardware->supply.consoles_closed &&
+					hardware->supply.consoles_closed(hardware->supply.self);
 	}
 	found.set_up = hardware->set_up;
 	return found;

@@ -208,7 +208,8 @@ static void outage_watch_on_work(void *arg)
 		.works = !found.error,
 		.starting = found.starting,
 		.answers = found.impaired,
-		.consoles_ended = guard_has_ended(config->guard),
+		.consoles_ended =
+			guard_has_ended(config->guard) || (found.impaired && found.consoles_closed),
 		.paused = orders_pause(config->orders),
 		.spared = spared,
 		.delay = config->rt->conf->hardware.delay,

@@ -16,11 +16,12 @@ struct orders;
 struct outage_watch;
 
 struct outage_inspection {
-	bool set_up;	   /* this server is meant to have a program */
-	const char *error; /* NULL: it works */
-	bool starting;	   /* see struct outage_facts */
-	bool impaired;	   /* in spite of the error it runs, and its consoles can be used */
-	bool failing;	   /* most of its nodes are (hardware/outcomes.h) */
+	bool set_up;	      /* this server is meant to have a program */
+	const char *error;    /* NULL: it works */
+	bool starting;	      /* see struct outage_facts */
+	bool impaired;	      /* in spite of the error it runs, and its consoles can be used */
+	bool consoles_closed; /* it runs, and has confirmed that */
+	bool failing;	      /* most of its nodes are (hardware/outcomes.h) */
 };
 
 struct outage_watch_config {

@@ -75,6 +75,8 @@ struct supply {
 	/* True: the program is within the time that its start may take. `troubled` is called when that changes. NULL: a start
 	 * can't be told from a failure. */
 	bool (*starting)(void *self);
+	/* True: the program has closed its consoles, though it may serve installers. NULL: only the guard can tell. */
+	bool (*consoles_closed)(void *self);
 	/* What the program lacks although it works; NULL: nothing. Unlike `info` it walks no nodes. */
 	const char *(*warning)(void *self);
 	/* The program keeps what it has. */

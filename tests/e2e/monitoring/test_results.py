@@ -124,8 +124,8 @@ def test_a_full_log_disk_is_reported_and_gets_no_confluent_killed(new_site):
         wait_until(lambda: managed(site, mgt3) == results.NODES, 90, "the nodes to move")
     wait_no_finding(mgt3.agent, "log_disk", deadline=60)
     for server in mgt1, mgt2:
-        # Confluent 3 goes on refusing all requests.
-        if server.version >= "4":
+        # After a write that has failed, confluent 3 goes on refusing all requests.
+        if "Filesystem full" not in str(server.ask("retrieve", "/nodes/")):
             assert "restart confluent" in wait_finding(mgt3.agent, "logs_stopped", server.title, 60)["remedy"]
         else:
             wait_finding(mgt3.agent, "outage", server.title)
