@@ -222,7 +222,7 @@ static const struct talk changing[] = {
 		 "{\"item\":{\"href\":\"n3/\"}}\n" DONE},
 		1, "Command is about to affect 3 nodes, continue (y/n)? ",
 		"Aborting at user request\n"},
-	{"nodeattrib -m 0 n1 a=1", "yes\n", RETRIEVE("/noderange/n1/nodes/"),
+	{"nodeattrib -m 0 n1 a=1", "yes or no\n", RETRIEVE("/noderange/n1/nodes/"),
 		{"{\"item\":{\"href\":\"n1/\"}}\n" DONE}, 1,
 		"Command is about to affect node n1, continue (y/n)? ",
 		"Aborting at user request\n"},
