@@ -8,7 +8,7 @@ import pytest
 
 from harness.follower import crypt
 from harness.following import DEADLINE
-from harness.installer import STEPS, Installer, arm, meanwhile, together
+from harness.installer import NO_WAIT, STEPS, Installer, arm, meanwhile, together
 from harness.networks import Namespaces
 from harness.wait import wait_until
 
@@ -51,7 +51,8 @@ def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
     second.agent.network("blackhole")
     next_holders([first, third], "n2")
     second.has_consoles()
-    assert not node.step("offer", second) and not node.step("search", second) and not node.step("key", second)
+    assert not node.step("offer", second) and not node.step("search", second)
+    assert not node.step("key", second, NO_WAIT)
     carry_out(node, "key", [first])
     assert node.ask(second, "request", node.key, "deploycfg") == 500
     assert second.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
@@ -198,8 +199,8 @@ def test_nodes_stay_armed_while_a_confluent_that_serves_lacks_their_keys(followi
     for name in ("guard", "confluent"):
         victim.process(name).stop()
     try:
-        assert together(lambda ask: ask(), [lambda: node.step("key", first), register]) == [False, 500]
-        assert following.stored("late", "deployment.apiarmed") == "once"
+        assert together(lambda ask: ask(), [lambda: node.step("key", first, NO_WAIT), register]) == [False, 500]
+        wait_until(lambda: following.stored("late", "deployment.apiarmed") == "once", DEADLINE, "the node to be armed")
         assert following.stored("image", "secret.selfapiarmtoken")
     finally:
         # The guard finds that its deadline has passed. A confluent that went on could serve once more before that.

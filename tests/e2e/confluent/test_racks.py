@@ -12,7 +12,7 @@ from harness.deploying import DeadMount, Deployers
 from harness.findings import wait_finding, wait_no_finding
 from harness.follower import crypt
 from harness.following import DEADLINE
-from harness.installer import Installer, arm, together
+from harness.installer import NO_WAIT, Installer, arm, together
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.confluent, pytest.mark.essential, pytest.mark.needs("root")]
@@ -89,7 +89,8 @@ def test_a_former_candidate_counts_until_its_confluent_knows(racks):
     first, second = armed(racks, ["moved1", "moved2"], "sn1,sn2")
     with shipped.stalled("confluent", sn2):
         racks.run("nodeattrib moved1,moved2 collective.managercandidates=sn1,mgt1")
-        assert not first.step("key", sn1)
+        assert not first.step("key", sn1, NO_WAIT)
+    wait_until(lambda: racks.stored(first.name, "deployment.apiarmed") == "once", DEADLINE, "the node to be armed")
     racks.serving()
     assert first.step("key", sn1)
     with shipped.stalled("confluent", sn2):
@@ -118,7 +119,8 @@ def test_without_the_heads_reads_are_served_and_reports_are_held(racks):
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         with shipped.cut(racks, sn1):
             wait_muted(sn1, waiting)
-            assert not any(waiting.step(step, sn1) for step in ("offer", "search", "key"))
+            assert not any(waiting.step(step, sn1) for step in ("offer", "search"))
+            assert not waiting.step("key", sn1, 1)
             assert waiting.ask(sn1, "request", "a key from elsewhere", "deploycfg") == 500
             assert all(node.step("deploycfg", sn1) for node in nodes)
             reports = [pool.submit(node.step, "staged", sn1) for node in (held, again, always)]

@@ -10,6 +10,8 @@ from .node_key import Handshake, Refused
 from .required import missing
 
 STEPS = ("offer", "search", "key", "deploycfg", "staged", "complete")
+# A node with this timeout leaves before the empty field with which the agent keeps a request for a key waiting.
+NO_WAIT = 3.5
 
 
 def together(function, items):

@@ -91,14 +91,15 @@ def check_stop(member, stopped, is_drained):
 
 
 def check_config(member, text, tmp_path):
-    """The recorded file brings a node back, and is written the same again, but for one line."""
+    """The recorded file brings a node back, and is written the same again, but for a line that 0.6.0 added."""
     old, new = (tmp_path / name / "collective-config.json" for name in ("old", "new"))
     old.parent.mkdir()
     old.write_text(text, "utf-8")
     member.run("noderemove n5")
     collective(member, "restore", str(old.parent), "--merge")
     collective(member, "dump", str(new.parent), "--config")
-    assert new.read_text("utf-8").replace('            "_strict": {"value":null},\n', "") == text
+    written, line = new.read_text("utf-8"), '            "_strict": {"value":null},\n'
+    assert (written if line in text else written.replace(line, "")) == text
 
 
 def check_shared_finding(reader, owner, status):
