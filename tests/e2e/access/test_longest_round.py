@@ -73,7 +73,7 @@ OPERATIONS = {
     "pause": [{"reason": "x" * 500}, *too_long("reason")],
     "resume": [{}],
     "history": [{"max": 1000000}],
-    "undo": [{"dry_run": True}, *too_long("revision")],
+    "undo": [Refused({"dry_run": True}), *too_long("revision")],
     "changes": each("noderange", "n1-n1000000", "n1-n1000000,~x", "n1-n200000," + filled("-a{}", 60000)),
     "hardware": [{}],
     "console_log": [{"node": "n1", "lines": 2 ** 31 - 1}, *too_long("node")],
@@ -220,6 +220,11 @@ def test_no_round_is_long(agent, table):
     problems = [problem for name, cases in table.items() for case in cases
                 for problem in problems_of(agent, name, case)]
     assert not problems, "\n".join(problems)
+
+
+def test_no_round_of_an_undo_is_long(agent):
+    """In the table, the latest command is the invitation that marks the log. Here it is the definition of all nodes."""
+    assert not list(problems_of(agent, "undo", {"dry_run": True}))
 
 
 def test_no_round_of_a_restore_is_long(agent):
