@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import socket
 import ssl
 import subprocess
@@ -161,21 +162,26 @@ def through(site, member="mgt2"):
     return os.path.join(site.agents[0].home, "members", f"{member}.sock")
 
 
-class Login(Session):
+def connect_as(user, path, count):
     """The credentials of a connection are those of the process that has connected it."""
+    sockets = [socket.socket(socket.AF_UNIX) for _ in range(count)]
+    child = os.fork()
+    if child == 0:
+        try:
+            os.setgroups([])
+            os.setgid(GIDS["nogroup" if user == "rita" else "plain"])
+            os.setuid(UIDS.get(user, 61999))
+            for sock in sockets:
+                sock.connect(path)
+        finally:
+            os._exit(0)
+    os.waitpid(child, 0)
+    return sockets
 
-    def __init__(self, path, user):  # pylint: disable=super-init-not-called
-        self.sock = socket.socket(socket.AF_UNIX)
-        child = os.fork()
-        if child == 0:
-            try:
-                os.setgroups([])
-                os.setgid(GIDS["nogroup" if user == "rita" else "plain"])
-                os.setuid(UIDS.get(user, 61999))
-                self.sock.connect(path)
-            finally:
-                os._exit(0)
-        os.waitpid(child, 0)
+
+class Login(Session):
+    def __init__(self, path, user, sock=None):  # pylint: disable=super-init-not-called
+        self.sock = sock or connect_as(user, path, 1)[0]
         self.sock.settimeout(DEADLINE)
         self.banner, self.passed = self.receive(), self.receive()["authpassed"]
 
@@ -658,9 +664,12 @@ def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
 
 
 def test_one_user_cannot_take_all_connections(site):
-    logins = [here(site, "mona") for _ in range(129)]
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    path = site.agents[0].socket
+    logins = [Login(path, "mona", sock) for _ in range(64) for sock in connect_as("mona", path, 32)]
+    logins.append(here(site, "mona"))
     try:
-        assert logins[100].passed == 1 and logins[-1].passed == 0
+        assert logins[2000].passed == 1 and logins[-1].passed == 0
         with here(site, "otto") as login:
             assert login.passed == 1 and site.agents[0].answers()
     finally:

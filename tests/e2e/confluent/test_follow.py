@@ -299,7 +299,8 @@ def test_remote_commands_of_one_address_are_limited_and_no_session_ends(followin
     with contextlib.ExitStack() as crowd, server.log_in("alice", "first") as session:
         with pytest.raises(OSError):
             for waiting in range(200):
-                crowd.enter_context(server.connect())
+                # Without the greeting, a busy confluent's backlog could overflow, and connections would be lost.
+                assert crowd.enter_context(server.connect()).receive()
         assert waiting == 128
         assert len(session.ask("retrieve", "/noderange/n1-n3/power/state")) == 3
     wait_until(lambda: server.log_in("alice", "first"), DEADLINE, "a login after the crowd has left").close()

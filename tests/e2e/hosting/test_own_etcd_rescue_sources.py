@@ -51,6 +51,7 @@ def notices(member):
 @pytest.mark.takes(40)
 @pytest.mark.essential
 @pytest.mark.usefixtures("short_leases")
+@pytest.mark.etcd_34
 def test_the_newest_data_are_named_and_newer_caches_are_saved(new_site, tmp_path):
     site = new_site(confluent=None)
     mgt1, mgt2 = members = site.grown(2)
