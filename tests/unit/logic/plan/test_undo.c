@@ -230,7 +230,7 @@ static struct undo *checked(const char *undone, const char *since)
 	run(undone, undo);
 	run(since, NULL);
 	while (undo_check(undo, member.db))
-		continue;
+		;
 	return undo;
 }
 
@@ -242,7 +242,7 @@ static void write_undo(struct undo *undo, const char *during)
 
 	if (during) {
 		while (plan_next(plan, member.db, &unit) != PLAN_UNIT)
-			continue;
+			;
 		run(during, NULL);
 		ck_assert(!world_commit(&world, unit));
 		plan_retry(plan, unit, world.revision);
@@ -251,7 +251,7 @@ static void write_undo(struct undo *undo, const char *during)
 	for (size_t at = 0; undo_next_rename(undo, &at, &from, &to);)
 		run_command("grename", from, to, "");
 	for (size_t at = 0; undo_next_kept(undo, &at, on_report, &said);)
-		continue;
+		;
 	undo_each_deployment(undo, on_deployment, &said);
 }
 
