@@ -97,6 +97,13 @@ void toy_index(struct db *db, const char *text)
 	bitset_add(&db->nodes, 0);
 }
 
+/* These plans have no entry of history, so the writer lists no objects. */
+bool db_is_ours(const char *key UNUSED, size_t len UNUSED)
+{
+	ck_abort_msg("the writer lists objects without an entry of history");
+	return false;
+}
+
 int64_t db_revision(const struct db *db)
 {
 	return db->revision;
