@@ -53,7 +53,7 @@ def test_a_configuration(members, tmp_path, release):
 
 def remove_all(member, tmp_path):
     """The fixture leaves names that fit no path, and the attributes of the group of all nodes."""
-    save(tmp_path / "none", {"nodes": {}, "nodegroups": {"everything": {}}}, FILE)
+    save(tmp_path / "none", {"nodes": {}, "nodegroups": {"everything": {}}, "users": {}, "usergroups": {}}, FILE)
     collective(member, "restore", str(tmp_path / "none"), "--replace")
 
 
