@@ -81,6 +81,7 @@ static void connect_links(void)
 	int ends[2];
 
 	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+	json_set_number(hello, "streams", LINK_STREAMS_MAX);
 	for (size_t i = 0; i < 2; i++) {
 		struct stream *stream;
 
