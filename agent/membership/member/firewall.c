@@ -14,7 +14,7 @@
 
 /* No command comes near it. */
 #define COMMAND_MAX 4096
-#define NFT_RULE    "insert rule inet filter input "
+#define NFT_RULE    "nft --echo 'insert rule inet filter input "
 #define RICH_RULE   " --add-rich-rule='rule family=%s source address=%s "
 /* Those of etc/firewalld.xml. */
 #define SERVICE_PORTS "13002,13003"
@@ -24,6 +24,7 @@ struct opening {
 	const char *member;
 	bool ipv6;
 	const char *ports; /* for that member, separated by commas */
+	const char *end;   /* of a command */
 };
 
 static void write_firewalld(const struct opening *o, struct buf *b)
@@ -49,12 +50,12 @@ static void write_ufw(const struct opening *o, struct buf *b)
 	(void)!buf_printf(b, "ufw allow proto tcp from %s to any port %s", o->member, o->ports);
 }
 
-/* nft prints the rules only if they were accepted, in the form that the file for the next boot needs. */
+/* nft prints the rules only if they were accepted, in the form that the file for the next boot needs. Each gets
+ * a call of its own: in a batch, it would print a handle that does not exist at the next boot. */
 static void write_nftables(const struct opening *o, struct buf *b)
 {
-	(void)!buf_str(b, "nft --echo '");
 	if (o->public_port)
-		(void)!buf_printf(b, NFT_RULE "tcp dport %d accept; ", o->public_port);
+		(void)!buf_printf(b, NFT_RULE "tcp dport %d accept'%s && ", o->public_port, o->end);
 	(void)!buf_printf(b, NFT_RULE "%s saddr %s tcp dport {%s} accept'", o->ipv6 ? "ip6" : "ip",
 		o->member, o->ports);
 }
@@ -101,6 +102,7 @@ char *firewall_command(
 		opening.member = member;
 	while (firewalls[i].file && !text_eq(firewalls[i].name, name))
 		i++;
+	opening.end = firewalls[i].end;
 	firewalls[i].write(&opening, &b);
 	(void)!buf_str(&b, firewalls[i].end);
 	return buf_take(&b);

@@ -16,9 +16,10 @@
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 
-#define NFT                                                                                        \
-	"nft --echo 'insert rule inet filter input tcp dport 13001 accept; insert rule inet "      \
-	"filter input ip saddr 10.0.0.1 tcp dport {13002,13003} accept' >> "
+#define NFT(file)                                                                                  \
+	"nft --echo 'insert rule inet filter input tcp dport 13001 accept' >> " file               \
+	" && nft --echo 'insert rule inet filter input ip saddr 10.0.0.1 "                         \
+	"tcp dport {13002,13003} accept' >> " file
 #define CONNECT "cannot connect to 10.0.0.2 port 13003: "
 
 static struct {
@@ -152,8 +153,8 @@ START_TEST(each_firewall_has_its_command)
 		{"nftables", 0, 0, "fd00::1",
 			"nft --echo 'insert rule inet filter input ip6 saddr fd00::1 tcp dport "
 			"{13002,13003} accept' >> /etc/nftables.conf"},
-		{"nftables-sysconfig", 13001, 0, "10.0.0.1", NFT "/etc/sysconfig/nftables.conf"},
-		{"another", 13001, 0, "10.0.0.1", NFT "/etc/nftables.conf"},
+		{"nftables-sysconfig", 13001, 0, "10.0.0.1", NFT("/etc/sysconfig/nftables.conf")},
+		{"another", 13001, 0, "10.0.0.1", NFT("/etc/nftables.conf")},
 	};
 	struct conf *conf = conf_new();
 
