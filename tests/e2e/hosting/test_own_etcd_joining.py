@@ -243,7 +243,7 @@ def test_the_command_for_the_firewall_opens_what_a_join_needs(new_site):
     assert told, answer
     assert mgt1.raw_show()["offline"] == [] and mgt1.raw_show()["active"] == []
     # the file for the next boot is this machine's own
-    subprocess.run([*mgt2.host.enter, "sh", "-c", told.group(1).split(">>")[0]], check=True)
+    subprocess.run([*mgt2.host.enter, "sh", "-c", re.sub(r" >> \S+", "", told.group(1))], check=True)
     answer = mgt2.join(mgt1, token)
     assert answer.rc == 0, answer
     site.settled([mgt1, mgt2])
