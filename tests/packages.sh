@@ -8,8 +8,8 @@ mkdir -p "$2"
 folder=$(cd "$2" && pwd)
 
 packages="systemd-sysv dbus iproute2 procps rpm sudo jq curl etcd-server etcd-client conserver-server conserver-client
-	ipmitool openipmi prometheus python3 python3-msgpack openssl tcsh man-db openssh-server python3-apt dnf zypper gnupg
-	firewalld netbase"
+	ipmitool openipmi prometheus python3 python3-msgpack python3-cryptography
+	openssl tcsh man-db openssh-server python3-apt dnf zypper gnupg firewalld netbase"
 
 rm -f "$build"/collective_*.deb "$build"/collective-*.rpm "$folder"/collective*
 make -C "$build" --no-print-directory deb >"$folder/deb.log" 2>&1 || {

@@ -18,6 +18,7 @@
 #include "conf/conf.h"
 #include "io/loop.h"
 #include "io/stream.h"
+#include "trust/confluent_keys.h"
 #include "wire/service_cfg.h"
 
 #define KEEPALIVE    (5 * USEC_PER_SEC)
@@ -33,6 +34,8 @@
 struct follower {
 	struct bridge *b;
 	struct stream *stream;
+	struct confluent_keys
+		*keys;	 /* those of the load; NULL: confluent encrypts its secrets itself */
 	usec_t sent_at;	 /* of the last message */
 	usec_t heard_at; /* or when it last owed nothing */
 	bool unacknowledged;
@@ -247,7 +250,7 @@ void follower_work(struct follower *f)
 		f->heard_at = now;
 	if (f->unacknowledged || stream_queued(f->stream) > 0 || !(message = follower_next(f, now)))
 		return;
-	rc = pack_put(&b, message);
+	rc = pack_put(&b, message, f->keys);
 	if (rc == 0)
 		rc = stream_send(f->stream, b.data, b.len);
 	buf_wipe(&b);
@@ -366,7 +369,10 @@ static int follower_send_database(struct follower *f)
 	json *keys = json_new_object(), *size = json_new_object();
 	struct buf database = BUF_INIT(DATABASE_MAX);
 	int rc = mirror_load(b->mirror, b->failed_loads >= FAILED_LOADS_MAX, &database);
+	struct err err = {""};
 
+	if (confluent_keys_unlock(key, NULL, NULL, &f->keys, &err) < 0)
+		log_warning("bridge", "cannot use confluent's master key: %s", err.text);
 	json_set_str(keys, "cryptkey", key);
 	json_set_number(size, "txcount", 0);
 	json_set_number(size, "dbsize", (int64_t)database.len);
@@ -420,5 +426,6 @@ void follower_end(struct bridge *b, const char *why)
 	loop_timer_free(f->pause);
 	loop_timer_free(f->keepalive);
 	json_free(f->attributes);
+	confluent_keys_free(f->keys);
 	free(f);
 }

@@ -115,7 +115,7 @@ struct mirror {
 	size_t refused, armed;
 	uint64_t borrows; /* calls of mirror_borrow() */
 	/* the call that is under way */
-	struct entry *batch[MIRROR_CALL_MAX];
+	struct entry *batch[MIRROR_ROSTER_CALL_MAX];
 	size_t n_batch, batch_max;
 	uint64_t calls;
 	unsigned passed;	/* calls in a row that went ahead of the other queues */
@@ -754,7 +754,7 @@ struct mirror *mirror_new(const char *member, const char *fingerprint, const str
 	m->member = xstrdup(member);
 	m->fingerprint = xstrdup(fingerprint);
 	m->key = *key;
-	m->batch_max = MIRROR_CALL_MAX;
+	m->batch_max = MIRROR_ROSTER_CALL_MAX;
 	for (int q = 0; q < QUEUES; q++)
 		list_init(&m->queues[q]);
 	list_init(&m->handovers);
@@ -934,7 +934,7 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 {
 	/* The entry keeps its debt until the call is applied. */
 	assert(list_linked(&e->queued) && !e->sent);
-	assert(m->n_batch < MIRROR_CALL_MAX);
+	assert(m->n_batch < MIRROR_ROSTER_CALL_MAX);
 	e->sent = entry_print(c->after);
 	e->sent_all = c->last;
 	e->reopens = false;
@@ -948,16 +948,27 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 		json_add_str(subjects, e->name);
 }
 
+/* After each call that creates or deletes nodes, confluent indexes all its nodes again, so calls of a fixed size would take
+ * quadratic time. With an eighth of the site, a call takes about as long as that indexing. */
+static size_t call_limit(const struct mirror *m, const struct change *first)
+{
+	size_t limit = MIRROR_CALL_MAX;
+
+	if (!m->batch[0]->given || first->step == STEP_DELETE)
+		limit = MAX(limit, m->tables[MIRROR_NODES].count / 8);
+	return MIN(limit, m->batch_max);
+}
+
 /* Adds the nodes behind the first one that need the same step. */
 static void call_add_more(struct mirror *m, const struct change *first, json *subjects)
 {
 	struct entry *e, *next;
-	size_t seen = 0;
+	size_t seen = 0, limit = call_limit(m, first);
 
 	list_foreach_safe (e, next, &m->queues[m->batch[0]->owed.queue], queued) {
 		CLEANUP(change_done) struct change c = {STEP_NONE};
 
-		if (seen++ == m->batch_max)
+		if (seen++ == limit)
 			return;
 		if (e == m->batch[0] || e->area != MIRROR_NODES)
 			continue;
@@ -1171,7 +1182,8 @@ void mirror_done(struct mirror *m, bool applied)
 		else
 			call_failed(m, m->batch[i]);
 	}
-	m->batch_max = applied ? MIN(2 * m->batch_max, MIRROR_CALL_MAX) : MAX(m->n_batch / 2, 1);
+	m->batch_max =
+		applied ? MIN(2 * m->batch_max, MIRROR_ROSTER_CALL_MAX) : MAX(m->n_batch / 2, 1);
 	mirror_forget_call(m);
 }
 
@@ -1386,7 +1398,7 @@ int mirror_load(struct mirror *m, bool empty, struct buf *b)
 
 	mirror_forget_call(m);
 	m->refused = 0;
-	m->batch_max = MIRROR_CALL_MAX;
+	m->batch_max = MIRROR_ROSTER_CALL_MAX;
 	for (int i = 0; i < MIRROR_AREAS; i++) {
 		json *area = i == MIRROR_MEMBERS
 				     ? NULL

@@ -10,9 +10,10 @@
 #include "base/b64.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "trust/confluent_keys.h"
 #include "wire/plain.h"
 
-#define BYTES_MAX 1024 /* of a salt or a hash */
+#define BYTES_MAX 1024 /* of a salt, a hash or an encrypted secret */
 
 /* ---- to msgpack: each function returns 0 for success ---- */
 
@@ -36,8 +37,41 @@ static int pack_bytes(msgpack_packer *p, const char *base64, size_t len)
 	return rc;
 }
 
-static int pack_value(msgpack_packer *p, const json *value)
+/* Returns the attribute's value as confluent stores it, or NULL if it is sent as it is. The caller frees it. */
+static char *secret_encrypt(const json *attribute, const struct confluent_keys *keys)
 {
+	const char *clear;
+	struct err err = {""};
+	char *sealed;
+
+	if (!keys || !json_name(attribute) || !text_starts(json_name(attribute), "secret."))
+		return NULL;
+	clear = json_text(json_get(attribute, "value"));
+	if (!clear || strlen(clear) >= BYTES_MAX)
+		return NULL;
+	return confluent_keys_seal(keys, clear, strlen(clear), &sealed, &err) < 0 ? NULL : sealed;
+}
+
+/* `sealed` is NONCE!CIPHERTEXT!TAG!VERSION. */
+static int pack_secret(msgpack_packer *p, const char *sealed)
+{
+	const size_t parts = 4;
+
+	if (msgpack_pack_map(p, 1) || pack_text(p, "cryptvalue") || msgpack_pack_array(p, parts))
+		return 1;
+	for (size_t i = 0; i < parts; i++) {
+		size_t len = strcspn(sealed, "!");
+
+		if (pack_bytes(p, sealed, len))
+			return 1;
+		sealed += len + 1;
+	}
+	return 0;
+}
+
+static int pack_value(msgpack_packer *p, const json *value, const struct confluent_keys *keys)
+{
+	CLEANUP(freep) char *sealed = secret_encrypt(value, keys);
 	const char *text = json_text(value);
 	const char *hash =
 		text && text_eq(json_name(value), "cryptpass") ? strchr(text, '!') : NULL;
@@ -45,6 +79,8 @@ static int pack_value(msgpack_packer *p, const json *value)
 	double number;
 	bool flag;
 
+	if (sealed)
+		return pack_secret(p, sealed);
 	if (hash)
 		return msgpack_pack_array(p, 2) || pack_bytes(p, text, (size_t)(hash - text)) ||
 		       pack_bytes(p, hash + 1, strlen(hash + 1));
@@ -65,20 +101,23 @@ static int pack_value(msgpack_packer *p, const json *value)
 		return 1;
 	json_foreach (child, value) {
 		if ((json_is_object(value) && pack_text(p, json_name(child))) ||
-			pack_value(p, child))
+			pack_value(p, child, keys))
 			return 1;
 	}
 	return 0;
 }
 
-int pack_put(struct buf *b, const json *message)
+int pack_put(struct buf *b, const json *message, const struct confluent_keys *keys)
 {
+	bool sets_nodes =
+		text_eq(json_text(json_get(message, "function")), "_rpc_set_node_attributes");
 	size_t start = b->len;
 	uint64_t len = 0;
 	msgpack_packer p;
 
 	msgpack_packer_init(&p, b, pack_on_write);
-	if (buf_add(b, &len, PACK_HEADER) < 0 || pack_value(&p, message)) {
+	if (buf_add(b, &len, PACK_HEADER) < 0 ||
+		pack_value(&p, message, sets_nodes ? keys : NULL)) {
 		buf_cut(b, start);
 		return -EMSGSIZE;
 	}

@@ -12,7 +12,7 @@
  * release. Only the latter needs the second key, the integrity key, and a database can hold both
  * forms.
  *
- * Secrets are written in the first form only, and only for a backup that confluentdbutil is to restore.
+ * Secrets are written in the first form only.
  */
 #ifndef TRUST_CONFLUENT_KEYS_H
 #define TRUST_CONFLUENT_KEYS_H

@@ -6,6 +6,8 @@ import hashlib
 import json
 import os
 
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
 from .standin import Nodes
 
 VERSIONS = ("3.15.6", "4.0.0")
@@ -43,6 +45,7 @@ class Database:
     def __init__(self, known):
         self.known = set(known) - {"nodes", "noderange"} | {"id.index"}
         self.name = None
+        self.key = None  # the master key, from the last load
         self.members = {}
         self.data = {"nodegroups": {"everything": {}}, "nodes": {}, "users": {}, "usergroups": {}}
         self.ids = set()
@@ -118,6 +121,9 @@ class Database:
         if general == "net.bootable" and isinstance(value, str):
             value = value.lower() in ("true", "1", "y", "yes")
         value = value if isinstance(value, dict) else {"value": value}
+        if "cryptvalue" in value:
+            nonce, text, tag, _ = value["cryptvalue"]
+            value = {"value": AESGCM(self.key).decrypt(nonce, text + tag, None).decode()}
         require(general != "net.bootable" or isinstance(value.get("value"), bool), f"{attribute} is no boolean")
         require("expression" not in value, f"{attribute} is an expression, which confluent evaluates in its own way")
         return value

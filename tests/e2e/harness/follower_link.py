@@ -187,6 +187,7 @@ class Link:
                 self.fail(f"it could lead: {members}")
             self.database.members, self.txcount = members, head["txcount"]
             self.master_key, self.uuid = keys["cryptkey"], settings.get("confluent_uuid")
+            self.database.key = base64.b64decode(self.master_key.removeprefix("*unencrypted:"))
             self.loads += 1
             self.stream = frames
             self.save()

@@ -689,6 +689,38 @@ START_TEST(a_user_loses_an_attribute)
 }
 END_TEST
 
+/* Returns how many nodes the next call has. The model would take too long for a large site. */
+static size_t next_call_size(bool applied)
+{
+	CLEANUP(json_freep) json *call = mirror_next(m, now);
+
+	if (!call)
+		return 0;
+	mirror_done(m, applied);
+	return json_count(json_next(json_first(json_get(call, "args"))));
+}
+
+static const struct {
+	unsigned nodes;
+	size_t in_a_call;
+} rosters[] = {{500, 128}, {2400, 300}, {9000, 1024}};
+
+START_TEST(only_calls_that_create_or_delete_nodes_grow_with_the_site)
+{
+	const unsigned nodes = rosters[_i].nodes;
+
+	put_nodes(nodes, "{" OTHER "}");
+	ck_assert_uint_eq(next_call_size(false), rosters[_i].in_a_call);
+	ck_assert_uint_eq(next_call_size(true), rosters[_i].in_a_call / 2);
+	while (next_call_size(true) > 0)
+		continue;
+	put_nodes(nodes, "{" OTHER "," IPMI "}");
+	ck_assert_uint_eq(next_call_size(true), MIRROR_CALL_MAX);
+	put_nodes(nodes, NULL);
+	ck_assert_uint_eq(next_call_size(true), rosters[_i].in_a_call);
+}
+END_TEST
+
 /* ---- under a loop of writes ---- */
 
 #define BULK (4 * MIRROR_CALL_MAX)
@@ -1124,6 +1156,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, the_view_fits_the_version);
 	tcase_add_test(tcase, a_change_does_not_wait_for_the_calls_after_a_load);
 	tcase_add_test(tcase, a_node_that_went_between_two_loads_is_deleted_by_a_call);
+	tcase_add_loop_test(tcase, only_calls_that_create_or_delete_nodes_grow_with_the_site, 0,
+		ARRAY_SIZE(rosters));
 	tcase_add_test(tcase, a_member_keeps_its_address);
 	tcase_add_test(tcase, a_user_loses_an_attribute);
 	tcase_add_test(tcase, each_revision_is_applied_although_all_nodes_keep_changing);

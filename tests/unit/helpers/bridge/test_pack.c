@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "tests/lib/suite.h"
+#include "trust/confluent_keys.h"
 
 #define BYTES(text) text, sizeof(text) - 1
 #define DEEP	    "\x91\x91\x91\x91\x91\x91\x91\x91\x91\x91"
@@ -27,7 +29,7 @@ START_TEST(a_message_comes_back_only_when_it_is_whole)
 	CLEANUP(buf_done) struct buf received = BUF_INIT(1024);
 	CLEANUP(json_freep) json *back = NULL;
 
-	ck_assert_int_eq(pack_put(&all, message), 0);
+	ck_assert_int_eq(pack_put(&all, message, NULL), 0);
 	for (size_t i = 0; i < all.len; i++) {
 		ck_assert_int_eq(buf_add(&received, all.data + i, 1), 0);
 		ck_assert_int_eq(pack_take(&received, &back, NULL), i + 1 == all.len);
@@ -44,9 +46,49 @@ START_TEST(a_password_is_two_byte_strings)
 	CLEANUP(json_freep) json *message = parse("{\"cryptpass\":\"/w==!AAE=\"}");
 	CLEANUP(buf_done) struct buf b = BUF_INIT(1024);
 
-	ck_assert_int_eq(pack_put(&b, message), 0);
+	ck_assert_int_eq(pack_put(&b, message, NULL), 0);
 	ck_assert_uint_eq(b.len, sizeof(packed) - 1);
 	ck_assert_mem_eq(b.data, packed, b.len);
+}
+END_TEST
+
+static const struct {
+	const char *function, *attribute;
+	int length;
+	bool encrypted;
+} secrets[] = {
+	{"_rpc_set_node_attributes", "secret.snmpcommunity", 8, true},
+	{"_rpc_set_node_attributes", "secret.snmpcommunity", 0, true},
+	{"_rpc_set_node_attributes", "secret.snmpcommunity", 1023, true},
+	{"_rpc_set_node_attributes", "secret.snmpcommunity", 1024, false},
+	{"_rpc_set_node_attributes", "custom.secret.x", 8, false},
+	{"_rpc_set_user", "secret.snmpcommunity", 8, false},
+};
+
+START_TEST(only_short_secrets_of_nodes_are_encrypted)
+{
+	static const char key[] = "*unencrypted:MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
+	CLEANUP(freep)
+	char *text = xasprintf("{\"function\":\"%s\",\"n1\":{\"%s\":{\"value\":\"%*s\"}}}",
+		secrets[_i].function, secrets[_i].attribute, secrets[_i].length, "");
+	CLEANUP(json_freep) json *message = parse(text);
+	CLEANUP(confluent_keys_freep) struct confluent_keys *keys = NULL;
+	CLEANUP(buf_done) struct buf b = BUF_INIT(4096);
+	CLEANUP(json_freep) json *back = NULL;
+	const json *attribute, *parts;
+
+	ck_assert_int_eq(confluent_keys_unlock(key, NULL, NULL, &keys, NULL), 0);
+	ck_assert_int_eq(pack_put(&b, message, keys), 0);
+	ck_assert_int_eq(pack_take(&b, &back, NULL), 1);
+	if (!secrets[_i].encrypted) {
+		ck_assert(json_equal(message, back));
+		return;
+	}
+	attribute = json_first(json_get(back, "n1"));
+	parts = json_get(attribute, "cryptvalue");
+	ck_assert_uint_eq(json_count(attribute), 1);
+	ck_assert_uint_eq(json_count(parts), 4);
+	ck_assert_int_eq((int)strlen(json_text(json_next(json_first(parts)))), secrets[_i].length);
 }
 END_TEST
 
@@ -96,6 +138,8 @@ static Suite *make_suite(void)
 
 	tcase_add_test(tcase, a_message_comes_back_only_when_it_is_whole);
 	tcase_add_test(tcase, a_password_is_two_byte_strings);
+	tcase_add_loop_test(
+		tcase, only_short_secrets_of_nodes_are_encrypted, 0, ARRAY_SIZE(secrets));
 	tcase_add_loop_test(tcase, odd_input, 0, ARRAY_SIZE(inputs));
 	suite_add_tcase(suite, tcase);
 	return suite;

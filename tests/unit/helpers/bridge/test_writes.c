@@ -137,7 +137,7 @@ static void call(const char *function, const char *args, struct err *err)
 
 	replace(text, strlen(text), '\'', '"');
 	ck_assert_int_eq(json_parse(text, strlen(text), &sent, NULL), 0);
-	ck_assert_int_eq(pack_put(&packed, sent), 0);
+	ck_assert_int_eq(pack_put(&packed, sent, NULL), 0);
 	if (strpbrk(text, "~^")) {
 		replace(packed.data + PACK_HEADER, packed.len - PACK_HEADER, '~', '\xff');
 		replace(packed.data + PACK_HEADER, packed.len - PACK_HEADER, '^', '\0');
