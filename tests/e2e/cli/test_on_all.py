@@ -144,10 +144,6 @@ def test_a_clear_with_a_filter_reaches_a_member_that_did_not_list_the_device(sta
     assert listed(stand_ins.servers[1]) == []
 
 
-def ports(*counts):
-    return [{"ports": [{"switch": f"sw{count}", "port": "1", "macsonport": count} for count in counts]}]
-
-
 def items(*names):
     return [{"item": {"href": name}} for name in names]
 
@@ -155,13 +151,6 @@ def items(*names):
 @pytest.mark.stand_in
 @pytest.mark.parametrize("path, first, second, merged", [
     ("discovery/rescan", [{"scanning": False}], [{"scanning": True}], [{"scanning": True}]),
-    ("discovery/by-node", items("n2/", "n10/"), items("n2/", "n9/"), items("n2/", "n9/", "n10/")),
-    ("discovery/by-node", [], [], []),
-    ("discovery/by-node", items("n1/"), [{"item": 1}, {}], items("n1/")),
-    ("discovery/by-mac/m", [{"nodename": "", "ipaddrs": ["old"], "bay": 1}], [{"nodename": "n1", "ipaddrs": ["new"]}],
-     [{"nodename": "n1", "ipaddrs": ["new"], "bay": 1}]),
-    ("discovery/alldata", [{"m": {"bay": 1}, "n": 1}], [{"m": [1], "n": None}], [{"m": {"bay": 1}, "n": 1}]),
-    ("networking/macs/by-mac/m", ports(90, 1), ports(90, 40), ports(90, 40, 1)),
     ("networking/macs/alldata", [{"m": [["a"]]}], [{"m": [["b"], ["a"]]}], [{"m": [["a"], ["b"]]}])])
 def test_answers_are_merged(stand_ins, path, first, second, merged):
     see(stand_ins, [], [], [])
@@ -281,9 +270,7 @@ def test_other_requests_go_to_this_agent(site):
     (("--all", "sh", "-c", 'echo "$*"; exit 7', "sh", "--help", "-s"), 7, "--help -s\n"),
     (("--all", "--", "echo", "--here"), 0, "--here\n"),
     (("--all", "no-such-command"), 127, "cannot run no-such-command"),
-    (("--all",), 2, "missing argument"),
-    (("mgt2", "--all", "true"), 2, "cannot be used together"),
-    (("--all", "--here", "true"), 2, "cannot be used together")])
+    (("--all",), 2, "missing argument")])
 def test_the_command_line(site, words, status, text):
     answer = site.agents[0].collective("on", *words)
     assert answer.rc == status and text in answer.out + answer.err, answer

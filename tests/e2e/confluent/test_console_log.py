@@ -151,16 +151,9 @@ def test_control_characters_are_harmless(members):
     assert not re.search("[\0-\x1f\x7f-\x9f]", "".join(log(members[0])))
 
 
-@pytest.mark.parametrize("data, lines", [
-    (b"# rebp\b\x1b[Ko\b \boot\a\r\n", ["# reboot"]),
-    ("# é\b \bct x\b\b\b\x1b[1@a\x1b[2C\x1b[Py\n".encode(), ["# cat y"]),
-    (b"\x1b[9;1Hin 15 s\x1b[9;4H14\x1b[9;4H13", ["in 15 s", "in 14 s", "in 13 s"]),
-    (b"error\x1b[2K\x1b[Gpanic\x1b[2Jboot\r\x1b[Kup", ["error", "panic", "boot", "up"]),
-    (b"\x1b7\x1b[999;99999999999H\x1b[6n\x1b8login:", ["login:"]),
-])
-def test_corrections_are_applied_but_no_message_is_overwritten(members, data, lines):
-    write(members[0], [(0, data)])
-    assert log(members[0]) == lines
+def test_corrections_are_applied_but_no_message_is_overwritten(members):
+    write(members[0], [(0, b"\x1b[9;1Hin 15 s\x1b[9;4H14\x1b[9;4H13")])
+    assert log(members[0]) == ["in 15 s", "in 14 s", "in 13 s"]
 
 
 # The serial port of QEMU with Debian 12's firmware. Each "reboot" was typed with two corrections.
@@ -186,13 +179,8 @@ def test_firmware_and_boot_loaders_are_readable(members, name):
         assert log(members[0], "-n", str(count)) == lines[-count:]
 
 
-@pytest.mark.parametrize("zone, since, at", [
-    ("CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 02:30", 1698539400),
-    ("CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 03:00", 1698544800),
-    ("CET-1CEST,M3.5.0,M10.5.0/3", "2023-03-26 03:30", 1679794200),
-    ("EST5EDT,M3.2.0,M11.1.0", "2023-11-05 01:30", 1699162200),
-])
-def test_since_takes_the_earlier_of_a_repeated_time(members, zone, since, at):
+def test_since_takes_the_earlier_of_a_repeated_time(members):
+    zone, since, at = "CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 02:30", 1698539400
     write(members[0], [(at - T0 - 1, b"a\n"), (at - T0, b"b\n")])
     assert texts(members[0].collective("console-log", "n1", "--since", since, env={"TZ": zone})) == ["b"]
 

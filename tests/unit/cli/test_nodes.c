@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
+#include "cli/frame/commands.h"
 #include "cli/frame/verb.h"
 #include "tests/unit/cli/cli_agent.h"
 
@@ -529,6 +531,34 @@ START_TEST(values_do_not_stay_in_argv)
 }
 END_TEST
 
+static const struct {
+	const char *zone, *since, *at;
+} local_times[] = {
+	{"CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 02:30", "1698539400"},
+	{"CET-1CEST,M3.5.0,M10.5.0/3", "2023-10-29 03:00", "1698544800"},
+	{"CET-1CEST,M3.5.0,M10.5.0/3", "2023-03-26 03:30", "1679794200"},
+	{"EST5EDT,M3.2.0,M11.1.0", "2023-11-05 01:30", "1699162200"},
+};
+
+START_TEST(since_takes_the_earlier_of_a_repeated_time)
+{
+	CLEANUP(freep) char *since = xasprintf("--since=%s", local_times[_i].since);
+	CLEANUP(freep) char *request = NULL;
+	char *argv[] = {(char[]){"collective"}, (char[]){"-s"}, fake_agent.path,
+		(char[]){"console-log"}, (char[]){"n1"}, since, NULL};
+
+	setenv("TZ", local_times[_i].zone, 1);
+	fake_agent_start(&(struct script){GOOD, PASSED, "{\"collective\":{\"end\":{}}}"});
+	ck_assert_int_eq(cli_run(ARRAY_SIZE(argv) - 1, argv, NULL, stdin, stdout, stderr), CLI_OK);
+	request = xasprintf("{\"collective\":{\"operation\":\"console_log\",\"node\":\"n1\","
+			    "\"since\":%s,\"lines\":0}}",
+		local_times[_i].at);
+	fake_agent_expect(request);
+	fake_agent_stop();
+	unsetenv("TZ");
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli_nodes");
@@ -543,6 +573,8 @@ static Suite *suite(void)
 		ARRAY_SIZE(invalid_frames) * ARRAY_SIZE(any_program));
 	tcase_add_test(t, an_answer_may_come_byte_by_byte);
 	tcase_add_test(t, values_do_not_stay_in_argv);
+	tcase_add_loop_test(
+		t, since_takes_the_earlier_of_a_repeated_time, 0, ARRAY_SIZE(local_times));
 	suite_add_tcase(s, t);
 	return s;
 }

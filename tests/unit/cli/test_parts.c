@@ -1,5 +1,6 @@
 /*
- * Parts of the commands: the selection of attributes, values as text, assignments, the list of commands.
+ * Parts of the commands: the selection of attributes, values as text, assignments, the list of commands, the merged
+ * answers of `on --all`, backups in YAML, the lines of console-log.
  */
 #include "config.h"
 
@@ -9,11 +10,17 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "cli/backup/restore_files.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/value.h"
+#include "cli/members/all_merge.h"
 #include "cli/nodes/assign.h"
 #include "cli/nodes/selection.h"
+#include "consolelog/log_lines.h"
+#include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 
 static json *parsed(const char *text)
@@ -428,6 +435,110 @@ START_TEST(the_help_has_each_group_once_and_fits_80_columns)
 }
 END_TEST
 
+#define ITEM(name)  "{'item':{'href':'" name "'}}"
+#define PORT(count) "{'switch':'sw" #count "','port':'1','macsonport':" #count "}"
+
+static const struct {
+	bool tables;
+	const char *first, *second, *merged; /* frames; ' stands for " */
+} merges[] = {
+	{false, "{'scanning':false}", "{'scanning':true}", "{'scanning':true}"},
+	{false, ITEM("n2/") "," ITEM("n10/"), ITEM("n2/") "," ITEM("n9/"),
+		ITEM("n2/") "," ITEM("n9/") "," ITEM("n10/")},
+	{false, "", "", ""},
+	{false, ITEM("n1/"), "{'item':1},{}", ITEM("n1/")},
+	{false, "{'nodename':'','ipaddrs':['old'],'bay':1}", "{'nodename':'n1','ipaddrs':['new']}",
+		"{'nodename':'n1','ipaddrs':['new'],'bay':1}"},
+	{true, "{'m':{'bay':1},'n':1}", "{'m':[1],'n':null}", "{'m':{'bay':1},'n':1}"},
+	{false, "{'ports':[" PORT(90) "," PORT(1) "]}", "{'ports':[" PORT(90) "," PORT(40) "]}",
+		"{'ports':[" PORT(90) "," PORT(40) "," PORT(1) "]}"},
+	{true, "{'m':[['a']]}", "{'m':[['b'],['a']]}", "{'m':[['a'],['b']]}"},
+};
+
+static json *answer_of(const char *frames)
+{
+	CLEANUP(freep) char *text = xasprintf("[%s]", frames);
+
+	for (char *p = text; (p = strchr(p, '\''));)
+		*p = '"';
+	return parsed(text);
+}
+
+START_TEST(answers_of_members_are_merged)
+{
+	CLEANUP(json_freep) json *answers = json_new_object();
+	CLEANUP(json_freep) json *expected = answer_of(merges[_i].merged);
+	CLEANUP(json_freep) json *merged = NULL;
+	CLEANUP(buf_done) struct buf text = BUF_INIT(1024);
+
+	json_set(answers, "mgt1", answer_of(merges[_i].first));
+	json_set(answers, "mgt2", answer_of(merges[_i].second));
+	json_set(answers, "mgt3", all_new_error(ALL_NOT_FOUND, "not found"));
+	merged = all_merge(answers, merges[_i].tables);
+	ck_assert_int_eq(json_print(merged, &text), 0);
+	ck_assert_msg(json_equal(merged, expected), "%s", buf_cstr(&text));
+}
+END_TEST
+
+#define TEN_TIMES(text) text text text text text text text text text text
+
+static const struct {
+	const char *text, *why;
+} bad_yaml[] = {
+	{"nodes: [\n", "invalid YAML on line 2"},
+	{"a: &a [*a]\n", "aliases"},
+	{TEN_TIMES(TEN_TIMES("[")), "deep nesting"},
+	{"? [a]\n: b\n", "a key is not a string"},
+	{"", "expected an object"},
+};
+
+START_TEST(yaml_that_cannot_be_read_is_refused)
+{
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *path = file_join(folder, "main.yaml");
+	CLEANUP(freep) char *prefix = xasprintf("%s: ", path);
+	CLEANUP(restore_files_done) struct restore_files backup = {0};
+	struct err err = {""};
+	FILE *f = fopen(path, "w");
+	int rc;
+
+	ck_assert_ptr_nonnull(f);
+	fputs(bad_yaml[_i].text, f);
+	fclose(f);
+	rc = restore_files_read(&backup, folder, &err);
+	test_folder_remove(folder);
+	ck_assert_int_eq(rc, -EINVAL);
+	ck_assert_msg(text_starts(err.text, prefix) && strstr(err.text, bad_yaml[_i].why), "%s",
+		err.text);
+}
+END_TEST
+
+static const struct {
+	const char *data, *lines;
+} consoles[] = {
+	{"# rebp\b\033[Ko\b \boot\a\r\n", "# reboot\n"},
+	{"# é\b \bct x\b\b\b\033[1@a\033[2C\033[Py\n", "# cat y\n"},
+	{"\033[9;1Hin 15 s\033[9;4H14\033[9;4H13", "in 15 s\nin 14 s\nin 13 s\n"},
+	{"error\033[2K\033[Gpanic\033[2Jboot\r\033[Kup", "error\npanic\nboot\nup\n"},
+	{"\0337\033[999;99999999999H\033[6n\0338login:", "login:\n"},
+};
+
+static void on_line(int64_t at UNUSED, const char *text, void *arg)
+{
+	ck_assert_int_eq(buf_printf(arg, "%s\n", text), 0);
+}
+
+START_TEST(corrections_are_applied_but_no_message_is_overwritten)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(1024);
+	struct log_lines lines = {.row = {.emit = on_line, .arg = &text}};
+
+	log_lines_add(&lines, 0, consoles[_i].data, strlen(consoles[_i].data));
+	log_lines_flush(&lines);
+	ck_assert_str_eq(buf_cstr(&text), consoles[_i].lines);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli_parts");
@@ -449,6 +560,10 @@ static Suite *suite(void)
 	tcase_add_test(assign, the_environment_is_asked_for_both_spellings);
 	tcase_add_loop_test(
 		assign, a_file_of_assignments_is_read_as_a_shell_would, 0, ARRAY_SIZE(files));
+	tcase_add_loop_test(texts, answers_of_members_are_merged, 0, ARRAY_SIZE(merges));
+	tcase_add_loop_test(texts, yaml_that_cannot_be_read_is_refused, 0, ARRAY_SIZE(bad_yaml));
+	tcase_add_loop_test(texts, corrections_are_applied_but_no_message_is_overwritten, 0,
+		ARRAY_SIZE(consoles));
 	suite_add_tcase(s, names);
 	suite_add_tcase(s, texts);
 	suite_add_tcase(s, assign);

@@ -139,12 +139,17 @@ END_TEST
 
 START_TEST(invalid_names_are_refused)
 {
-	static const char *const bad[] = {"", " ", "a b", "a@b", "-a", "a-", ".a", "a/b", "a\nb",
-		"ä", "0123456789012345678901234567890123456789012345678901234567890123"};
+	static const char *const bad[] = {"", " ", "a b", "a@b", "-a", "-x", "a-", ".a", "a/b",
+		"a\nb", "ä", "0123456789012345678901234567890123456789012345678901234567890123"};
+	char long_name[301] = "";
 	struct err err = {""};
 
-	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
 		ck_assert_msg(!name_valid(bad[i]), "'%s' was taken", bad[i]);
+		ck_assert_int_eq(name_check(bad[i], &err), -EINVAL);
+	}
+	memset(long_name, 'x', sizeof(long_name) - 1);
+	ck_assert_int_eq(name_check(long_name, &err), -EINVAL);
 	ck_assert(name_valid("mgt1"));
 	ck_assert(name_valid("m"));
 	ck_assert(name_valid("mgt-1.cluster_a.example"));
