@@ -259,8 +259,8 @@ static int peer_check_key(const struct peer *peer, struct err *err)
 	if (rc == 0 && !text_eq(key, peer->key))
 		return err_set(err, -EKEYREJECTED,
 			"the server at %s does not have the key registered for %s: if it was "
-			"reinstalled, delete %s and invite it again",
-			stream_peer(peer->handshake), peer->member, peer->member);
+			"reinstalled, restore its files or invite it again",
+			stream_peer(peer->handshake), peer->member);
 	return rc;
 }
 
