@@ -47,10 +47,10 @@ def duration(seconds: float) -> str:
 
 
 def spread(seconds: Sequence[float]) -> str:
-    """The median and the maximum."""
+    """The median and the range."""
     if len(seconds) == 1:
         return duration(seconds[0])
-    return f"{duration(statistics.median(seconds))} (max {duration(max(seconds))}, n = {len(seconds)})"
+    return f"{duration(statistics.median(seconds))} ({duration(min(seconds))} to {duration(max(seconds))})"
 
 
 def row(*cells: str) -> None:

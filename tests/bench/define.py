@@ -2,9 +2,7 @@
 COLLECTIVED, COLLECTIVE and ETCD in the environment: define.py [--nodes N] [--rounds N], which prints a Markdown table.
 
 `nodedefine` of many nodes takes turns with this program, which writes the same keys through etcd's gateway: without
-compares, in transactions as large as etcd accepts, while all members follow them. If CONFLUENT names a folder with
-what confluent's packages install in /opt/confluent, a single confluent then defines as many nodes, and so do three
-members whose confluents follow them; that needs root.
+compares, in transactions as large as etcd accepts, while all members follow them.
 
 Single commands take turns with a plain write, `nodeattrib` of one attribute, and are compared with it: as the commands
 that a user types, and as requests to the socket, each on a new connection."""
@@ -18,7 +16,6 @@ import queue
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from typing import Callable, Dict, List, Tuple
 
@@ -157,40 +154,6 @@ def singles(first: Server, offline: List[str]) -> Dict[str, Dict[str, List[float
     return took
 
 
-def in_confluent(installed: str, folder: str, nodes: int, rounds: int) -> List[float]:
-    """In namespaces of this process. Each round has a new confluent, because it slows down as its database grows."""
-    following.prepare(folder, installed)
-    took = []
-    for _ in range(rounds):
-        server = following.Server("mgt1", tempfile.mkdtemp(dir=folder))
-        server.power_on()
-        wait_until(lambda s=server: following.ask(s.socket, "retrieve", "/nodes/") is not None, TIMEOUT, "confluent")
-        took.append(timed(following.run, "env", f"CONFLUENT_HOST={server.socket}", sys.executable,
-                          "/opt/confluent/bin/nodedefine", f"n1-n{nodes}"))
-        server.power_off()
-    return took
-
-
-def with_followers(folder: str, nodes: int) -> float:
-    """After in_confluent(), in the same namespaces. A large write waits for the confluents, which share this host."""
-    servers = [following.Member(name, folder) for name in following.NAMES]
-    following.form(servers)
-    wait_until(lambda: all(following.ask(one.confluent, "retrieve", "/nodes/") for one in servers), TIMEOUT,
-               "the confluents to follow", every=1)
-    wait_until(lambda: servers[0].collective("status").count("voter, in sync") == 3, TIMEOUT, "three voters", every=1)
-    program = os.path.join(folder, "nodedefine")
-    os.symlink(os.environ["COLLECTIVE"], program)
-    return timed(following.run, "env", f"CONFLUENT_HOST={servers[0].socket}", program, f"n1-n{nodes}")
-
-
-def confluent_seconds() -> List[float]:
-    """Returns the time in a single confluent, and that with followers."""
-    with tempfile.TemporaryDirectory() as folder:
-        return json.loads(following.run(
-            "env", "PYTHONPATH=/opt/confluent/lib/python", "unshare", "--pid", "--kill-child", "--mount-proc", "--net",
-            sys.executable, *sys.argv, "--inside", folder))
-
-
 def print_many(nodes: int, results: Dict[str, List[Tuple[float, float, float]]]) -> None:
     ours, gateway = ([statistics.median(column) for column in zip(*results[way])] for way in ("command", "gateway"))
     title = f"`nodedefine n1-n{nodes}`"
@@ -199,11 +162,6 @@ def print_many(nodes: int, results: Dict[str, List[Tuple[float, float, float]]])
     print(f"| its processor time | etcd {ours[1]:.2f} s, agents {ours[2]:.2f} s; through the gateway "
           f"{gateway[1]:.2f} s and {gateway[2]:.2f} s | etcd has {100 * ours[1] / (ours[1] + ours[2]):.0f} % | |",
           flush=True)
-    if os.environ.get("CONFLUENT"):
-        theirs, followed = confluent_seconds()
-        print(f"| {title} in a single confluent | {theirs:.2f} s | {theirs / ours[0]:.1f} times as fast | 2 |")
-        print(f"| {title} while three confluents follow, once | {followed:.2f} s | "
-              f"{theirs / followed:.1f} times as fast as the single one | |")
 
 
 def print_singles(took: Dict[str, Dict[str, List[float]]]) -> None:
@@ -219,12 +177,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nodes", type=int, default=10000)
     parser.add_argument("--rounds", type=int, default=3, choices=range(1, 14), metavar="N")
-    parser.add_argument("--inside", metavar="FOLDER", help=argparse.SUPPRESS)
     args = parser.parse_args()
-    if args.inside:
-        single = in_confluent(os.environ["CONFLUENT"], args.inside, args.nodes, args.rounds)
-        print(json.dumps([statistics.median(single), with_followers(args.inside, args.nodes)]))
-        return
     site = Site(confluent=None)
     try:
         members = site.grown(3, ttl=8)

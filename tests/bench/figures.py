@@ -26,14 +26,15 @@ SECTIONS = (
     Section("define", 300, "--nodes 100 --rounds 1"),
     Section("shutdown", 180, "--nodes 100 --runs 1"),
     Section("failover", 260, "--nodes 100 --kills 1"),
-    Section("nodes", 600, "--nodes 100 --idle 1"),
+    Section("nodes", 600, "--nodes 100"),
     Section("undo", 600, "--nodes 1000"),
     Section("busy_undo", 900, "--nodes 100 --values 1000"),
     Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
     Section("cuts", 700, "--cuts 8 --mebibytes 1"),
     Section("connections", 400, "--clients 300", needs_confluent=True),
-    Section("following", 560, "--nodes 48 --own-runs 0", needs_confluent=True),
+    Section("typed", 1800, "--nodes 100 --runs 1 --idle 1", needs_confluent=True),
+    Section("following", 1800, "--nodes 48 --runs 1 --only agent", needs_confluent=True),
     Section("discovery", 600, "--devices 100 --rounds 1", needs_confluent=True),
     Section("disturbances", 3000, "--only agent cut:3", needs_confluent=True),
     Section("racks", 1800, "--nodes 30 --only agent cut:3 rack", needs_confluent=True),
@@ -70,7 +71,7 @@ def main() -> int:
     names = [section.name for section in SECTIONS]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sections", nargs="*", help=f"only these, of {', '.join(names)}")
-    parser.add_argument("--minutes", type=float, default=120, help="for all together (default: 120)")
+    parser.add_argument("--minutes", type=float, default=180, help="for all together (default: 180)")
     parser.add_argument("--small", action="store_true", help="tiny sizes, to see that the benchmarks work")
     parser.add_argument("--output", type=argparse.FileType("w"), default=sys.stdout, metavar="FILE")
     args = parser.parse_args()

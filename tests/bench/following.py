@@ -380,10 +380,9 @@ def measure(kind, folder, nodes, bmcs, runs):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--nodes", type=int, default=10000, help="with the agent")
-    parser.add_argument("--runs", type=int, default=1, help="with the agent; the members take turns")
-    parser.add_argument("--own-nodes", type=int, default=1000, help="in confluent's own mode")
-    parser.add_argument("--own-runs", type=int, default=1, help="in confluent's own mode")
+    parser.add_argument("--nodes", type=int, default=1000)
+    parser.add_argument("--runs", type=int, default=3, help="the members take turns")
+    parser.add_argument("--only", choices=("agent", "own"), help="with the agent, or in confluent's own mode")
     parser.add_argument("--inside", metavar="FOLDER", help=argparse.SUPPRESS)
     args = parser.parse_args()
     if not os.environ.get("CONFLUENT"):
@@ -394,10 +393,9 @@ def main():
     bmcs = start_bmcs(args.inside)
     header("", "from a member's loss of power until power works for its nodes", "the same if it had etcd's leader",
            "longest wait of a request", "the same during a restart")
-    for title, kind, nodes, runs in (("with the agent", Member, args.nodes, args.runs),
-                                     ("confluent's own mode", Server, args.own_nodes, args.own_runs)):
-        if runs:
-            row(f"{title}, {nodes:,} nodes", *measure(kind, args.inside, nodes, bmcs, runs))
+    for mode, title, kind in (("agent", "with the agent", Member), ("own", "confluent's own mode", Server)):
+        if args.only in (None, mode):
+            row(f"{title}, {args.nodes:,} nodes", *measure(kind, args.inside, args.nodes, bmcs, args.runs))
     return 0
 
 
