@@ -209,7 +209,11 @@ class Site:
 
     def serving(self, servers=None):
         """Waits until their confluents have all that was written so far, and serve every node."""
-        servers = servers or self.servers
+        # After a load the probe is urgent, and passes other nodes. Its second change queues behind them.
+        for _ in range(2):
+            self.pass_mark(servers or self.servers)
+
+    def pass_mark(self, servers):
         self.marks += 1
         mark = f"mark{self.marks}"
         # a change of deployment.* would pass earlier ones

@@ -4,6 +4,7 @@ import socket
 import threading
 import time
 import types
+import types
 
 import pytest
 
@@ -15,7 +16,7 @@ from harness.load import Writer
 from harness.own import ServerEtcd
 from harness.process import Died, Process
 from harness.proxy import Network
-from harness.wait import Timeout, wait_until
+from harness.wait import NarrowDeadline, Timeout, wait_until
 
 
 @pytest.fixture
@@ -100,6 +101,16 @@ def test_delay_delays(network, echo):
 def test_waiting_says_what_it_waited_for():
     with pytest.raises(Timeout, match="the moon"):
         wait_until(lambda: False, 0.05, "the moon")
+
+
+def test_a_stalled_poll_is_followed_by_another_and_the_narrow_wait_is_named(monkeypatch):
+    polls = []
+    clock = types.SimpleNamespace(monotonic=lambda: 11 * len(polls), sleep=lambda seconds: None)
+    monkeypatch.setattr("harness.wait.time", clock)
+    with pytest.warns(NarrowDeadline, match="11.0 of 10 s for: a second poll"):
+        wait_until(lambda: polls.append(1) or len(polls) == 2, 10, "a second poll")
+    with pytest.raises(Timeout):
+        wait_until(lambda: polls.append(1) or len(polls) == 5, 10, "a third poll")
 
 
 def test_a_cluster_of_three_survives_its_leader_and_tells_its_history(tmp_path):

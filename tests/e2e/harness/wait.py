@@ -2,6 +2,7 @@
 
 import subprocess
 import time
+import warnings
 
 from .process import check_services
 
@@ -13,6 +14,13 @@ NOT_YET = (AssertionError, OSError, subprocess.TimeoutExpired)
 # long wait polls less often: it ends later by a twentieth at most, and by no more than LONGEST_INTERVAL.
 back_off = False
 INTERVAL, LONGEST_INTERVAL = 0.02, 0.1  # seconds
+
+# A wait that needs most of its deadline will fail on a slower day. The summary of the run names it, and its caller.
+NARROW = 0.75
+
+
+class NarrowDeadline(UserWarning):
+    """A condition came true only just in time."""
 
 
 class Timeout(AssertionError):
@@ -30,13 +38,17 @@ def wait_until(condition, deadline, what, every=None):
     last = None
     while True:
         check_services()
+        # Only a poll that begins after the deadline can prove it missed: a busy machine may stall an earlier one.
+        polled = time.monotonic()
         try:
             last = condition()
             if last:
+                if polled - began > NARROW * deadline > 0:
+                    warnings.warn(f"waited {polled - began:.1f} of {deadline:g} s for: {what}", NarrowDeadline, 2)
                 return last
         except NOT_YET as error:
             last = error
-        if time.monotonic() >= end:
+        if polled >= end or (time.monotonic() >= end and not back_off):
             raise Timeout(f"waited {deadline:g} s in vain for: {what}; last seen: {last!r}")
         longer = min((time.monotonic() - began) / 20, LONGEST_INTERVAL) if back_off else 0
         time.sleep(max(INTERVAL, longer) if every is None else every)
