@@ -11,27 +11,8 @@ import time
 import pytest
 
 from harness.agent import COMMAND, run_command
-from harness.manual import literals, read_page
+from harness.manual import literals, read_page, replay
 from harness.wait import wait_until
-
-
-def commands_in(lines):
-    """(command, lines of its answer), in order; what is in round brackets is a command, too."""
-    found = []
-    for line in lines:
-        if line.startswith("# "):
-            found.append((line[2:], []))
-        elif line.startswith("("):
-            found.append((line, []))
-        else:
-            found[-1][1].append(line)
-    return found
-
-
-def timeless(lines):
-    """The same without times and revisions."""
-    lines = [re.sub(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "DATE", line) for line in lines]
-    return [re.sub(r"\brev +\d+", "rev N", line) for line in lines]
 
 
 @pytest.mark.smoke
@@ -160,22 +141,10 @@ def test_show_outside_a_collective_says_so_and_delete_fails(world):
 
 
 def run_page(member, name, heading=None, events=None):
-    """Runs the commands of a page or section in order, and compares their answers; an answer may end with an
-    ellipsis. A line in brackets is an event, not a command: events has the function that causes it."""
-    run = 0
-    for line, wanted in commands_in(literals(read_page(name), heading)):
-        if line.startswith("("):
-            events[line]()
-            continue
+    def answer(line):
         _, out, err = run_command(*shlex.split(line), socket=member.socket)
-        wanted, answers = timeless(wanted), [timeless((out + err).splitlines()),
-                                             timeless((err + out).splitlines())]
-        if wanted and wanted[-1] == "…":
-            wanted = wanted[:-1]
-            answers = [answer[:len(wanted)] for answer in answers]
-        assert wanted in answers, f"{name}: {line}: {answers[0]}"
-        run += 1
-    return run
+        return out + err, err + out
+    return replay(literals(read_page(name), heading), answer, events)
 
 
 @pytest.fixture(name="mgt1")

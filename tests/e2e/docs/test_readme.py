@@ -130,8 +130,9 @@ def test_the_readme_works_as_typed_with_confluent(machines):
     together(install, machines.servers.values())
     before, after, wanted = first_screen()
     for server, command in before:
-        out = machines.servers[server].type(command.replace("bmcpass=secret", f"bmcpass={BMC_PASSWORD}"))
+        status, out = machines.servers[server].at_prompt(command.replace("bmcpass=secret", f"bmcpass={BMC_PASSWORD}"))
         print(f"[root@{server}]# {command}\n{out}")
+        assert status == 0
     assert sorted(re.findall(r"^(n\d): .*on$", out, re.MULTILINE)) == [f"n{number}" for number in range(1, 7)]
     for unit in "confluent", "collectived-bridge", "collectived-guard":
         expect_needed_at_boot(machines.servers["mgt1"], machines.servers["mgt2"], f"{unit}.service")

@@ -147,9 +147,9 @@ class Administrator:
         elif line in ("nodelist", "collective status"):
             repeat(server, line)
         else:
-            out = server.type(self.variables + line)
+            status, out = server.at_prompt(self.variables + line)
             print(f"[root@{server.name}]# {line}\n{out}")
-            assert " | diff " not in line or not out
+            assert status == 0 and (" | diff " not in line or not out), out
         return line
 
     def follow(self, heading):

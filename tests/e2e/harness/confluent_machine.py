@@ -125,6 +125,11 @@ class Server(Machine):
         assert status == 0, f"[root@{self.name}]# {line}\n{out}{err}"
         return out
 
+    def at_prompt(self, line):
+        """The exit status and all output of a line in an interactive shell, which has the aliases of the profile."""
+        status, out, _ = self.ask("bash", "--login", "-i", "-o", "pipefail", "-c", f"{{ {line}\n}} 2>&1")
+        return status, out
+
     def terminal(self, lines, shell="bash"):
         """All that an interactive login shell prints. Unlike a script, it has the aliases of the profile."""
         start = "bash --login -i" if shell == "bash" else "tcsh -i"

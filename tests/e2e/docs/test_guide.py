@@ -1,0 +1,135 @@
+"""The guide, typed into interactive login shells of three booted servers with the real confluent."""
+
+import re
+
+import pytest
+
+from harness.confluent import BMC_PASSWORD
+from harness.confluent_machine import Room
+from harness.confluent_steps import enable, repeat
+from harness.installer import together
+from harness.manual import blocks, literals, read_page, replay
+
+pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
+
+
+class Reader:
+    """Types on mgt1, unless a line has the prompt of another server."""
+
+    def __init__(self, room):
+        self.room = room
+        self.mgt1, self.mgt2, self.mgt3 = room.servers.values()
+
+    def type(self, line, statuses=(0,)):
+        name, command = re.fullmatch(r"(?s)(?:\[root@(\w+)\])?(?:# )?(.*)", line).groups()
+        status, out = self.room.servers[name or "mgt1"].at_prompt(command)
+        print(f"{line}\n{out}")
+        assert status in statuses, (line, out)
+        return out
+
+    def block(self, page, heading, number=0):
+        """In a block with prompts, the other lines are output."""
+        lines = blocks(heading, page)[number]
+        prompted = [line for line in lines if line.startswith(("# ", "[root@"))]
+        return "".join(map(self.type, prompted or ["set -e\n" + "\n".join(lines)]))
+
+    def transcript(self, page, events=None):
+        def answer(line):
+            # In a pipe, standard output is buffered, and errors may overtake it.
+            out, err = self.type(f"{{ {line}; }} 2>/tmp/errors; echo ====; cat /tmp/errors").split("====\n")
+            return out + err, err + out
+        return replay(literals(read_page(f"docs/{page}")), answer, events)
+
+
+@pytest.fixture(name="site", scope="module")
+def make_site():
+    room = Room()
+    try:
+        room.boot()
+        together(enable, room.servers.values())
+        reader = Reader(room)
+        reader.block("setup.md", "Found the collective and add members")
+        yield reader
+    finally:
+        room.close()
+
+
+@pytest.fixture(name="reader")
+def make_reader(site):
+    yield site
+    site.type("noderemove everything", (0, 1))
+    site.type("for group in $(nodegrouplist | grep -vx everything); do nodegroupremove $group; done")
+
+
+@pytest.mark.takes(20)
+def test_nodes(reader):
+    assert reader.transcript("nodes.md") >= 15
+
+
+@pytest.mark.takes(20)
+def test_hardware_and_secrets(reader):
+    hosts = "".join(f"{reader.room.bmc()} n{number}-bmc\n" for number in range(1, 5))
+    for server in reader.room.servers.values():
+        server.run("sh", "-c", "cat >>/etc/hosts", stdin=hosts)
+    reader.type("nodedefine n1-n4 collective.manager=mgt2 console.method=ipmi")
+    _, attributes, power = literals(read_page("docs/hardware.md"))[:3]
+    reader.type(attributes.replace("bmcpass=secret", f"bmcpass={BMC_PASSWORD}"))
+    assert len(re.findall(r"(?m)^n\d: o(n|ff)$", reader.type(power))) == 4
+    assert re.fullmatch("n1: .*on\n", reader.type("collective on --here nodepower n1 on"))
+    repeat(reader.mgt1, "collective console-log n1 | grep -F '[console connected]'")
+    assert " mgt2: " in reader.block("hardware.md", "Console logs")
+    assert "Serial" in reader.block("hardware.md", "What differs by member")
+    reader.type("collective rekey")
+    assert reader.type(blocks("Passwords of nodes", "secrets.md")[0][1]).strip() == BMC_PASSWORD
+
+
+@pytest.mark.takes(20)
+def test_users(reader):
+    reader.block("users.md", "Users")
+    assert 'role="Administrator"' in reader.type("[root@mgt3]# confetty show /users/alice")
+    reader.type("nodedefine n1")
+    assert "n1 by root on mgt1: defined" in reader.block("users.md", "Who changed what")
+    assert "asked by root (uid 0" in reader.block("users.md", "Who changed what", 1)
+    reader.type("confetty rm /users/alice")
+
+
+@pytest.mark.takes(20)
+def test_backups(reader):
+    reader.type("nodedefine n1-n9 location.u=3")
+    reader.type("echo password | collective dump /root/backup-monday -p -")
+    reader.type("collective snapshot")
+    reader.type(blocks("Keep the site in git", "automation.md")[0][0])
+    drift, replace = blocks("Keep the site in git", "automation.md")[2]
+    snapshot = re.search(r"\S+-manual", reader.type("[root@mgt3]# collective snapshot --list"))[0]
+    for remedy in ("[root@mgt2]# collective undo", f"[root@mgt3]# collective restore {snapshot} --only n9",
+                   "echo password | collective restore /root/backup-monday --only n9 -p -", replace):
+        reader.type("noderemove n9")
+        reader.type(drift, (3,))
+        reader.type(remedy)
+        assert reader.type("nodeattrib n9 location.u") == "n9: location.u: 3\n"
+    reader.block("backup.md", "Files of the members")
+
+
+@pytest.mark.takes(20)
+def test_hooks_and_monitoring(reader):
+    reader.mgt1.write("/usr/local/sbin/my-nodes", "\n".join(blocks("Write a hook", "hooks.md")[0]) + "\n", "0755")
+    reader.block("hooks.md", "Write a hook", 1)
+    reader.type("nodedefine n1 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
+    repeat(reader.mgt1, "grep -x n1 /run/my-nodes")
+    assert "Collective is OK" in reader.block("monitoring.md", "At a terminal")
+    assert "OK" in reader.type("/usr/bin/collective show --check")
+    assert "Leader: mgt1" in reader.block("operation.md", "Check the status")
+
+
+@pytest.mark.takes(60)
+def test_managers(reader):
+    def fail():
+        reader.mgt2.kill()
+        repeat(reader.mgt1, "collective nodes | grep -F 'mgt2 (offline): no nodes'")
+
+    def boot():
+        reader.mgt2.names.close()
+        reader.mgt2 = reader.room.servers["mgt2"] = Room.SERVER(reader.room, "mgt2", reader.mgt2.host)
+        reader.mgt2.wait()
+        reader.type("collective status --wait")
+    assert reader.transcript("managers.md", {"(mgt2 loses power)": fail, "(mgt2 is back)": boot}) >= 25
