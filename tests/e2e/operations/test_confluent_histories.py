@@ -17,7 +17,7 @@ from harness.wait import wait_until
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 RECORD_TO = os.environ.get("RECORD_TO")
 RECORDED = os.path.join(E2E, "recorded", "dumps")
-PAGE = os.path.join(TOP, "docs", "reference", "following.md")
+PAGE = os.path.join(TOP, "docs", "reference", "compatibility.md")
 ATTRIBUTES = ("info.note", "location.rack", "hardwaremanagement.manager")
 COMMANDS = ("nodegroupdefine compute", "nodedefine n1-n6 groups=compute", "nodegroupdefine gpu nodes=n5,n6",
             "nodeattrib compute info.note=x")
