@@ -948,13 +948,14 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 		json_add_str(subjects, e->name);
 }
 
-/* After each call that creates or deletes nodes, confluent indexes all its nodes again, so calls of a fixed size would take
- * quadratic time. With an eighth of the site, a call takes about as long as that indexing. */
-static size_t call_limit(const struct mirror *m, const struct change *first)
+/* Returns how large a call may be that includes this node. After each call that creates or deletes nodes, confluent indexes all
+ * its nodes again, so calls of a fixed size take quadratic time. With an eighth of the site, a call takes about as long as that
+ * indexing. But no key can pass a call, so calls stay short while nodes are deployed. */
+static size_t call_limit(const struct mirror *m, const struct entry *e)
 {
 	size_t limit = MIRROR_CALL_MAX;
 
-	if (!m->batch[0]->given || first->step == STEP_DELETE)
+	if ((!e->given || !e->wanted) && !mirror_has_armed(m))
 		limit = MAX(limit, m->tables[MIRROR_NODES].count / 8);
 	return MIN(limit, m->batch_max);
 }
@@ -963,12 +964,12 @@ static size_t call_limit(const struct mirror *m, const struct change *first)
 static void call_add_more(struct mirror *m, const struct change *first, json *subjects)
 {
 	struct entry *e, *next;
-	size_t seen = 0, limit = call_limit(m, first);
+	size_t seen = 0;
 
 	list_foreach_safe (e, next, &m->queues[m->batch[0]->owed.queue], queued) {
 		CLEANUP(change_done) struct change c = {STEP_NONE};
 
-		if (seen++ == limit)
+		if (seen++ >= call_limit(m, e))
 			return;
 		if (e == m->batch[0] || e->area != MIRROR_NODES)
 			continue;

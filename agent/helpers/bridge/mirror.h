@@ -26,7 +26,7 @@
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
 #define MIRROR_CALL_MAX 128
-/* The same for a call that creates or deletes nodes on a large site. */
+/* Nodes that one call may create or delete. That takes confluent about a second. */
 #define MIRROR_ROSTER_CALL_MAX 1024
 
 enum mirror_area {

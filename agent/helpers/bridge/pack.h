@@ -20,7 +20,7 @@
 struct confluent_keys;
 
 /* Appends the message with its header. A member `cryptpass`, "SALT!HASH" in base64, becomes two byte strings.
- * With `keys`, the secrets of nodes are encrypted as confluent would do it. For version 3 that takes longer than all the rest
+ * With `keys`, the nodes' `secret.*` are encrypted as every confluent does it. For version 3 that takes longer than all the rest
  * of a new node, and each node has a copy of its groups' secrets. */
 int pack_put(struct buf *b, const json *message, const struct confluent_keys *keys) MUST_CHECK;
 /* Consumes a message. 1: *ret is the message, or NULL for length 0; 0: more bytes are needed; else an error, which is final

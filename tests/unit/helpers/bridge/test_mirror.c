@@ -714,10 +714,20 @@ START_TEST(only_calls_that_create_or_delete_nodes_grow_with_the_site)
 	ck_assert_uint_eq(next_call_size(true), rosters[_i].in_a_call / 2);
 	while (next_call_size(true) > 0)
 		continue;
+	put(MIRROR_NODES, "first", "{" OTHER "}");
 	put_nodes(nodes, "{" OTHER "," IPMI "}");
 	ck_assert_uint_eq(next_call_size(true), MIRROR_CALL_MAX);
 	put_nodes(nodes, NULL);
 	ck_assert_uint_eq(next_call_size(true), rosters[_i].in_a_call);
+}
+END_TEST
+
+START_TEST(calls_stay_short_while_a_node_is_deployed)
+{
+	put(MIRROR_NODES, "armed", "{" OTHER ",\"deployment.apiarmed\":{\"value\":\"once\"}}");
+	settle();
+	put_nodes(2400, "{" OTHER "}");
+	ck_assert_uint_eq(next_call_size(true), MIRROR_CALL_MAX);
 }
 END_TEST
 
@@ -1158,6 +1168,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_node_that_went_between_two_loads_is_deleted_by_a_call);
 	tcase_add_loop_test(tcase, only_calls_that_create_or_delete_nodes_grow_with_the_site, 0,
 		ARRAY_SIZE(rosters));
+	tcase_add_test(tcase, calls_stay_short_while_a_node_is_deployed);
 	tcase_add_test(tcase, a_member_keeps_its_address);
 	tcase_add_test(tcase, a_user_loses_an_attribute);
 	tcase_add_test(tcase, each_revision_is_applied_although_all_nodes_keep_changing);
