@@ -47,7 +47,7 @@ def _wait_for_room(places, rule):
 
 @contextlib.contextmanager
 def admitted(folder, rule, alone):
-    """Waits for the turn of this worker's next test. folder: the same for all workers. alone: no test begins beside it."""
+    """Waits for the turn of this worker's next test. folder: the same for all workers. alone: no test runs beside it."""
     def lock_file(name):
         return open(os.path.join(folder, f"admission-{name}"), "ab")
 
@@ -56,6 +56,7 @@ def admitted(folder, rule, alone):
         queue = stack.enter_context(lock_file("queue"))
         fcntl.flock(queue, fcntl.LOCK_EX)
         _wait_for_room(places, rule)
-        if not alone:
-            queue.close()
+        running = stack.enter_context(lock_file("running"))
+        fcntl.flock(running, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
+        queue.close()
         yield

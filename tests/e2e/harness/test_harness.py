@@ -1,5 +1,6 @@
 """The harness itself: what the other tests rely on holds."""
 
+import concurrent.futures
 import socket
 import threading
 import time
@@ -8,6 +9,7 @@ import types
 
 import pytest
 
+from harness import admission
 from harness.echo import echo
 from harness.etcd import EtcdCluster
 from harness.etcdclient import EtcdClient, EtcdError
@@ -16,7 +18,7 @@ from harness.load import Writer
 from harness.own import ServerEtcd
 from harness.process import Died, Process
 from harness.proxy import Network
-from harness.wait import NarrowDeadline, Timeout, wait_until
+from harness.wait import NarrowDeadline, Timeout, holds_for, wait_until
 
 
 @pytest.fixture
@@ -111,6 +113,18 @@ def test_a_stalled_poll_is_followed_by_another_and_the_narrow_wait_is_named(monk
         wait_until(lambda: polls.append(1) or len(polls) == 2, 10, "a second poll")
     with pytest.raises(Timeout):
         wait_until(lambda: polls.append(1) or len(polls) == 5, 10, "a third poll")
+
+
+@pytest.mark.parametrize("first_is_alone", [False, True])
+def test_a_test_that_is_alone_overlaps_with_no_other(tmp_path, first_is_alone):
+    def second():
+        with admission.admitted(tmp_path, admission.SHORT, not first_is_alone):
+            return True
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with admission.admitted(tmp_path, admission.SHORT, first_is_alone):
+            admitted = pool.submit(second)
+            holds_for(lambda: not admitted.done(), 0.5, "the second test waits")
+        assert admitted.result(30)
 
 
 def test_a_cluster_of_three_survives_its_leader_and_tells_its_history(tmp_path):
