@@ -5,7 +5,6 @@ import socket
 import threading
 import time
 import types
-import types
 
 import pytest
 

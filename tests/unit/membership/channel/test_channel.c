@@ -83,8 +83,8 @@ START_TEST(another_key_than_in_the_registry)
 {
 	new_key(&members[MGT2]); /* its listener has the old one */
 	ask(&first, MGT1, "mgt2");
-	first_fails_with(
-		"the key registered for mgt2: if it was reinstalled, delete mgt2 and invite it");
+	first_fails_with("the key registered for mgt2: if it was reinstalled, restore its files or "
+			 "invite it");
 	ck_assert_int_eq(first.rc, -EKEYREJECTED);
 	ck_assert_uint_eq(members[MGT2].opened, 0);
 	ck_assert_ptr_nonnull(strstr(status_of(MGT1).error, "to mgt2: the server at 127.0.0.1:"));
