@@ -713,7 +713,7 @@ START_TEST(only_calls_that_create_or_delete_nodes_grow_with_the_site)
 	ck_assert_uint_eq(next_call_size(false), rosters[_i].in_a_call);
 	ck_assert_uint_eq(next_call_size(true), rosters[_i].in_a_call / 2);
 	while (next_call_size(true) > 0)
-		continue;
+		ck_assert_uint_lt(++calls, 10000);
 	put(MIRROR_NODES, "first", "{" OTHER "}");
 	put_nodes(nodes, "{" OTHER "," IPMI "}");
 	ck_assert_uint_eq(next_call_size(true), MIRROR_CALL_MAX);
