@@ -22,6 +22,9 @@
 /* The interval between two updates while nodes ask. It bounds what a crowd costs the loop and etcd's history. */
 #define INTERVAL	  (50 * USEC_PER_MSEC)
 #define INTERVAL_PER_NODE (5 * USEC_PER_MSEC)
+/* A steady stream of nodes keeps the list short. After a burst of writes, this interval keeps them from slowing the nodes. */
+#define INTERVAL_STEADY (2 * USEC_PER_SEC)
+#define BURST		10
 /* The interval at other times, and the longest one. */
 #define PERIOD (10 * USEC_PER_SEC)
 
@@ -32,6 +35,7 @@ struct recorder {
 	struct installers list;
 	bool loaded; /* the list has what the previous run has stored */
 	int64_t init;
+	usec_t steady_at; /* when the writes so far would have ended at the steady interval */
 	json *diskless;
 	struct loop_timer *timer;
 	struct etcd_call *call;
@@ -64,7 +68,9 @@ static void recorder_schedule(struct recorder *r, usec_t delay)
 
 static usec_t recorder_interval(const struct recorder *r)
 {
-	return INTERVAL + INTERVAL_PER_NODE * (usec_t)r->list.n;
+	const usec_t ahead = r->steady_at - loop_now(r->loop) - BURST * INTERVAL_STEADY;
+
+	return usec_max(ahead, INTERVAL + INTERVAL_PER_NODE * (usec_t)r->list.n);
 }
 
 static void recorder_on_written(const struct etcd_result *result, void *arg)
@@ -88,6 +94,7 @@ static void recorder_write(struct recorder *r, const char *name, const char *val
 
 	if (r->call || text_eq(kv ? kv->value : NULL, value))
 		return;
+	r->steady_at = usec_max(r->steady_at, loop_now(r->loop)) + INTERVAL_STEADY;
 	txn = etcd_txn_new();
 	txn_fence(txn, r->member, FENCE_MEMBER);
 	etcd_txn_if_mod(txn, key, ETCD_EQUAL, kv ? kv->mod_revision : 0);
