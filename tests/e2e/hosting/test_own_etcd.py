@@ -7,7 +7,7 @@ import pytest
 
 from harness.checker import judge
 from harness.clock import Clock
-from harness.hosting import BuiltIn
+from harness.hosting import LONG_TTL, BuiltIn
 from harness.load import GAP, TIMEOUT, Load, judge_clusters
 from harness.networks import Namespaces
 from harness.own import table
@@ -522,7 +522,7 @@ def test_f72_a_founder_that_is_cut_off_takes_no_writes(new_site):
 def test_a_deleted_server_keeps_the_only_voter_until_another_one_has_taken_over(new_site):
     mgt1, mgt2 = new_site(confluent=None).grown(2)
     mgt1.term()
-    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, 30, "mgt1 to be deleted", every=0.3)
+    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, LONG_TTL + 30, "mgt1 to be deleted", every=0.3)
     mgt1.start()  # it hears at once that it was deleted
     wait_until(lambda: not mgt1.etcd.running, 60, "its etcd to be removed")
     mgt2.run("nodedefine n1")

@@ -11,7 +11,7 @@ import threading
 import pytest
 
 from harness import detached
-from harness.hosting import BuiltIn
+from harness.hosting import LONG_TTL, BuiltIn
 from harness.networks import Namespaces
 from harness.own import COMMAND_TIMEOUT
 from harness.released import use_released
@@ -346,7 +346,7 @@ def test_a_server_whose_etcd_others_need_has_to_be_deleted_before_it_joins_anoth
     wait_until(lambda: "run 'collective delete mgt1' on mgt2" in mgt1.join(mgt3, token).err, 30, "the remedy to be told")
     mgt2.run("nodedefine n1")
     mgt1.term()
-    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, 30, "mgt1 to be deleted", every=0.3)
+    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, LONG_TTL + 30, "mgt1 to be deleted", every=0.3)
     mgt1.start()
     # it waits until mgt2's etcd has taken over
     answer = mgt1.join(mgt3, token)
