@@ -31,8 +31,10 @@ struct trail {
 	struct history_entry *first; /* has the key and the time */
 	struct noderange_list lists[HISTORY_LISTS];
 	size_t earlier[HISTORY_LISTS]; /* items that the requests before the latest have added */
+	enum history_list objects;     /* that the first request has named */
 	usec_t active;
 	bool confluent;
+	bool has_verb;
 	bool only_clears;
 };
 
@@ -115,7 +117,9 @@ static struct trail *trail_new(
 		spec.actor = history_actor(req->peer.user, req->peer.origin, actor);
 	t->first = history_entry_new(&spec);
 	t->first->session = t->confluent ? 0 : req->peer.session;
-	t->only_clears = !change->verb;
+	t->objects = change->name ? change->list : HISTORY_NODES;
+	t->has_verb = change->verb != NULL;
+	t->only_clears = !t->has_verb;
 	trail_note(t, HISTORY_WHAT, change->verb);
 	json_foreach (it, change->parameters) {
 		CLEANUP(freep) char *text = audit_parameter(it);
@@ -137,28 +141,35 @@ static struct trail *trail_new(
 	return t;
 }
 
-static bool trail_covers(struct trail *t, const struct trail *next, enum history_list which)
+/* The number of items that both have in this list. */
+static size_t trail_shares(struct trail *t, const struct trail *next, enum history_list which)
 {
 	const struct noderange_list *list = &next->lists[which];
+	size_t shared = 0;
 	uint32_t number;
 
 	for (size_t i = 0; i < list->n; i++) {
 		const char *item = noderange_list_name(list, i);
 
-		if (!noderange_list_find(&t->lists[which], item, strlen(item), &number))
-			return false;
+		shared += noderange_list_find(&t->lists[which], item, strlen(item), &number);
 	}
-	return true;
+	return shared;
+}
+
+static bool trail_covers(struct trail *t, const struct trail *next, enum history_list which)
+{
+	return trail_shares(t, next, which) == next->lists[which].n;
 }
 
 /* Confluent makes the same change for further objects, or sets attributes after it has cleared others. */
 static bool trail_is_continued_by(struct trail *t, const struct trail *next)
 {
+	if (t->objects != next->objects)
+		return false;
 	if (t->lists[HISTORY_WHAT].n == next->lists[HISTORY_WHAT].n &&
 		trail_covers(t, next, HISTORY_WHAT))
-		return true;
-	return t->only_clears && !next->lists[HISTORY_NEW_NODES].n &&
-	       next->lists[HISTORY_NODES].n && trail_covers(t, next, HISTORY_NODES);
+		return trail_shares(t, next, t->objects) == 0;
+	return t->only_clears && !next->has_verb && trail_covers(t, next, t->objects);
 }
 
 /* Takes next. Returns the trail of the connection, which has it now. */

@@ -45,6 +45,21 @@ def test_one_call_with_several_requests_is_one_entry(following):
     assert changes(server, "r1-u2")[1:] == ["r1-u[1:3] by confluent on mgt1: removed"]
 
 
+@pytest.mark.parametrize("name, calls, entries", [
+    ("again", [(SET, {"again": {"info.note": "a"}}, False), (SET, {"again": {"info.note": "b"}}, False)],
+     ["info.note", "info.note"]),
+    ("gone", [("_rpc_master_clear_node_attributes", ["gone"], ["location.u"]), ("_rpc_master_del_nodes", ["gone"])],
+     ["location.u cleared", "removed"]),
+])
+def test_two_commands_in_quick_succession_are_two_entries(following, name, calls, entries):
+    server = following.servers[0]
+    following.run(f"nodedefine {name} location.u=1")
+    following.serving()
+    for function, *arguments in calls:
+        assert server.control("write", function, None, *arguments) is None
+    assert changes(server, name)[1:] == [f"{name} by confluent on mgt1: {entry}" for entry in entries]
+
+
 def test_the_reports_and_keys_of_a_node_are_left_out(following):
     server = following.servers[0]
     arm(following, "d1")
