@@ -1,7 +1,8 @@
 """Booted machines (machine.py) on which the real confluent is installed and runs under systemd as its own user.
 
 Confluent needs the Python packages of this host, so /usr is an overlay of this host's. The agent is installed from the
-build in the folder BUILD. There is no SSH server: `ssh` asks the test to run the command on the other machine."""
+package in the folder RELEASE, or else from the build in the folder BUILD. There is no SSH server: `ssh` asks the test to
+run the command on the other machine."""
 
 import json
 import os
@@ -13,7 +14,7 @@ import tempfile
 
 from .confluent import CONFLUENT, Bmc, NameServer, version
 from .follower_link import spawn
-from .machine import Machine
+from .machine import RELEASE, Machine
 from .netns import Wire, why_not
 from .required import missing
 from .serial import Serial
@@ -57,6 +58,23 @@ PROFILE = "export PATH=/opt/confluent/bin:$PATH PYTHONPATH=/opt/confluent/lib/py
 CSH_PROFILE = "setenv PATH /opt/confluent/bin:$PATH\nsetenv PYTHONPATH /opt/confluent/lib/python\n"
 FORKING = "Type=forking\nExecStart=/opt/confluent/bin/confluent"
 NOTIFYING = "Type=notify\nExecStart=/opt/confluent/bin/confluent -f"
+
+# The machine has this host's libraries, but not its list of packages. The host's policy may forbid to start services.
+INSTALL_PACKAGE = """
+rm -f /usr/sbin/policy-rc.d
+dpkg --install --force-depends /srv/built/*.deb
+"""
+# As README has it for a tarball, but the build may have another prefix than /usr.
+INSTALL_BUILD = """
+cd /srv/built; find . ! -type d | tar -c -T - | tar -x -C /
+[ -e /usr/bin/collective ] || ln -s /$(find * -path '*/bin/collective' -type f) /usr/bin
+systemd-sysusers; systemd-tmpfiles --create collective.conf
+systemctl daemon-reload; systemctl enable --now collectived
+"""
+REMOVE_BUILD = """
+systemctl disable --now collectived-bridge; systemctl stop collectived-etcd
+cd /srv/built; find . ! -type d | (cd /; xargs rm -f); rm -f /usr/bin/collective
+"""
 
 SSH = """#!/usr/bin/python3
 import json, socket, sys
@@ -136,16 +154,10 @@ class Server(Machine):
         return self.ask("sh", "-c", f"{start} 2>&1", stdin=lines + "\n")[1]
 
     def install_agent(self):
-        """As platforms.md has it for a build from source, but the build may have another prefix than /usr."""
-        self.shell("cd /srv/built; find . ! -type d | tar -c -T - | tar -x -C /\n"
-                   "[ -e /usr/bin/collective ] || ln -s /$(find * -path '*/bin/collective' -type f) /usr/bin\n"
-                   "systemd-sysusers; systemd-tmpfiles --create collective.conf\n"
-                   "systemctl daemon-reload; systemctl enable --now collectived")
+        self.shell(INSTALL_PACKAGE if RELEASE else INSTALL_BUILD)
 
     def remove_agent(self):
-        """As the packages do it."""
-        self.shell("systemctl disable --now collectived-bridge; systemctl stop collectived-etcd\n"
-                   "cd /srv/built; find . ! -type d | (cd /; xargs rm -f); rm -f /usr/bin/collective")
+        self.shell("dpkg --remove collective" if RELEASE else REMOVE_BUILD)
 
     def dump(self):
         logs = self.run("sh", "-c", "cd /var/log/confluent; tail -n 15 events trace", check=False)
@@ -175,10 +187,16 @@ class Room:
         self.ssh = socketserver.ThreadingUnixStreamServer(f"{self.folder}/ssh.sock", Ssh)
         spawn(self.ssh.serve_forever)
 
-    def boot_servers(self):
-        done = subprocess.run(["make", "-C", BUILD, "install", f"DESTDIR={self.folder}/built"], capture_output=True,
-                              text=True, check=False)
+    def provide_agent(self, folder):
+        if RELEASE:
+            os.symlink(RELEASE, folder)
+            return
+        done = subprocess.run(["make", "-C", BUILD, "install", f"DESTDIR={folder}"], capture_output=True, text=True,
+                              check=False)
         assert done.returncode == 0, done.stderr
+
+    def boot_servers(self):
+        self.provide_agent(f"{self.folder}/built")
         for name in self.NAMES:
             self.servers[name] = self.SERVER(self, name)
         for server in self.servers.values():
