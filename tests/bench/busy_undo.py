@@ -6,9 +6,8 @@ undos are of one attribute each. Another member writes all the time."""
 import argparse
 import glob
 import os
-import statistics
 
-from common import TIMEOUT, command, default_site, duration, header, resident_mib, row
+from common import TIMEOUT, command, default_site, duration, header, resident_mib, row, spread
 from harness.own import Server
 from shutdown import Writes
 
@@ -38,7 +37,7 @@ def measure(title: str, members: list[Server], revisions: list[str]) -> None:
     writes.ended.set()
     writes.join()
     assert not writes.failed
-    row(title, duration(statistics.median(times)), f"{peak - before:.0f} MiB", duration(max(writes.took)),
+    row(title, spread(times), f"{peak - before:.0f} MiB", duration(max(writes.took)),
         f"{snapshot_mib(members[0]):.0f} MiB")
 
 

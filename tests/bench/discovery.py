@@ -7,7 +7,7 @@ import pathlib
 import statistics
 import sys
 
-from common import TIMEOUT, duration, header, row
+from common import TIMEOUT, header, row, spread
 from harness.agent import COMMAND
 from harness.follower_discovery import devices, mac
 from harness.hosting import External
@@ -53,17 +53,17 @@ def run(site: Site, count: int, rounds: int, imported: int) -> float:
             note(f"`assign -i`, {imported} devices", case,
                  measure(site, case, f"assign -i {table}", "Discovered", imported))
             site.run(f"noderemove d[0:{imported - 1}]")
-    medians = {title: [statistics.median(cases[case]) for case in CASES] for title, cases in times.items()}
     header(f"{count:,} devices", *CASES)
-    for title, (single, *others) in medians.items():
-        row(title, duration(single), *(f"{duration(other)} ({other / single:.2f})" for other in others))
-    return max(medians["`list`"]) / medians["`list`"][0]
+    for title, cases in times.items():
+        row(title, *(spread(cases[case]) for case in CASES))
+    medians = [statistics.median(times["`list`"][case]) for case in CASES]
+    return max(medians) / medians[0]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--devices", type=int, default=1000)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--imported", type=int, default=20, help="rows of the CSV file; 0: no import")
     args = parser.parse_args()
     site = Site(etcd=External())

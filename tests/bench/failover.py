@@ -10,21 +10,18 @@ failover.start_delay are 0: they would delay a failure that follows another one 
 import argparse
 import collections
 import json
-import os
 import signal
-import statistics
 import sys
 import threading
 import time
 import typing
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from harness import detached  # noqa: E402
-from harness.etcdclient import Key, b64, prefix_end  # noqa: E402
-from harness.own import Server  # noqa: E402
-from harness.site import Site  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
+from common import spread
+from harness import detached
+from harness.etcdclient import Key, b64, prefix_end
+from harness.own import Server
+from harness.site import Site
+from harness.wait import wait_until
 
 TTL = 6  # the default
 
@@ -163,10 +160,6 @@ class Failover:
                      cpu[detached.ETCD], cpu[detached.AGENT])
 
 
-def spread(values: typing.Sequence[float]) -> str:
-    return f"{statistics.median(values):.2f} s (max {max(values):.2f})"
-
-
 def table(nodes: int, kills: int) -> list[str]:
     took: dict[Case, list[Times]] = {case: [] for case in CASES}
     site = Site(confluent=None, failover={"hold_down": 0, "start_delay": 0})
@@ -195,7 +188,7 @@ def table(nodes: int, kills: int) -> list[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nodes", type=int, default=10000)
-    parser.add_argument("--kills", type=int, default=2, help="of each kind")
+    parser.add_argument("--kills", type=int, default=3, help="of each kind")
     args = parser.parse_args()
     print("\n".join(table(args.nodes, args.kills)))
 

@@ -25,7 +25,7 @@ class Section(NamedTuple):
 SECTIONS = (
     Section("define", 300, "--nodes 100 --rounds 1"),
     Section("shutdown", 180, "--nodes 100 --runs 1"),
-    Section("failover", 260, "--nodes 100 --kills 1"),
+    Section("failover", 400, "--nodes 100 --kills 1"),
     Section("nodes", 600, "--nodes 100"),
     Section("undo", 600, "--nodes 1000"),
     Section("busy_undo", 900, "--nodes 100 --values 1000"),

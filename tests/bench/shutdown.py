@@ -6,18 +6,15 @@ The server's etcd is stopped as soon as its agent has ended, as systemd does it.
 time."""
 
 import argparse
-import os
 import signal
-import statistics
 import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-
-from harness import detached  # noqa: E402 needs the path above
-from harness.site import Site  # noqa: E402 needs the path above
-from harness.wait import wait_until  # noqa: E402 needs the path above
+from common import spread
+from harness import detached
+from harness.site import Site
+from harness.wait import wait_until
 
 BAR = 2  # seconds for 10,000 nodes
 
@@ -92,8 +89,8 @@ def row(site, members, args, leads):
     took = [seconds for seconds, _ in runs]
     writers = [writer for _, some in runs for writer in some]
     who = "the leader, which also has etcd's leader," if leads else "a follower"
-    return (f"| {who} shuts down, until its {args.nodes:,} nodes have moved | {statistics.median(took):.2f} s "
-            f"(max {max(took):.2f}); {sum(len(w.failed) for w in writers)} of {sum(len(w.took) for w in writers)} "
+    return (f"| {who} shuts down, until its {args.nodes:,} nodes have moved | {spread(took)}; "
+            f"{sum(len(w.failed) for w in writers)} of {sum(len(w.took) for w in writers)} "
             f"writes failed, the slowest took {max(max(w.took) for w in writers):.2f} s | {BAR} s, no write fails |")
 
 

@@ -6,8 +6,9 @@ Each node has four attributes of its own. The exit status is 1 if undoing a remo
 import argparse
 import statistics
 import sys
+from typing import Sequence
 
-from common import TIMEOUT, command, default_site, duration, header, row
+from common import TIMEOUT, command, default_site, header, row, spread
 from growth import ATTRIBUTES
 from harness.own import Server
 
@@ -28,7 +29,7 @@ def removal(nodes: int) -> tuple[float, float]:
         return defined, undone
 
 
-def one_attribute(nodes: int) -> float:
+def one_attribute(nodes: int) -> list[float]:
     with default_site() as site:
         member = site.grown(3)[0]
         command(member, f"nodedefine n1-n{nodes} {ATTRIBUTES}")
@@ -36,21 +37,25 @@ def one_attribute(nodes: int) -> float:
         for number in range(1, 22):
             command(member, f"nodeattrib n{number} custom.owner=somebody")
             times.append(undo(member))
-        return statistics.median(times)
+        return times
+
+
+def ratio(times: Sequence[float], others: Sequence[float]) -> float:
+    return statistics.median(times) / statistics.median(others)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--nodes", type=int, default=10000, help="that are removed; the other sizes follow from it")
     nodes = parser.parse_args().nodes
-    defined, undone = map(statistics.median, zip(*(removal(nodes) for _ in range(3))))
+    defined, undone = zip(*(removal(nodes) for _ in range(3)))
     small, large = one_attribute(nodes // 2), one_attribute(nodes * 5)
     header("undo of", "takes", "compared with", "ratio")
-    row(f"the removal of {nodes:,} nodes", duration(undone), f"their `nodedefine`: {duration(defined)}",
-        f"{undone / defined:.2f}")
-    row(f"one attribute, among {nodes * 5:,} nodes", duration(large), f"among {nodes // 2:,}: {duration(small)}",
-        f"{large / small:.2f}")
-    return int(undone > 2 * defined or large > 1.5 * small)
+    row(f"the removal of {nodes:,} nodes", spread(undone), f"their `nodedefine`: {spread(defined)}",
+        f"{ratio(undone, defined):.2f}")
+    row(f"one attribute, among {nodes * 5:,} nodes", spread(large), f"among {nodes // 2:,}: {spread(small)}",
+        f"{ratio(large, small):.2f}")
+    return int(ratio(undone, defined) > 2 or ratio(large, small) > 1.5)
 
 
 if __name__ == "__main__":
