@@ -4,7 +4,8 @@ Whatever happens:
 
 * no server answers a node's key with 401, and no node gets a second key;
 * etcd has each report that was acknowledged;
-* no server offers a boot after `staged` was acknowledged, unless it is of a former release and lacks its bridge;
+* no server offers a boot after `staged` was acknowledged, unless it is of a former release and lacks its bridge, or
+  for the seconds that may_offer_until() allows;
 * each node that boots gets a key, at its only request if it is of such a kind.
 
 An installation may fail only for a reason that Racks.excuse() names."""
@@ -58,6 +59,20 @@ class Fault:
     servers: list
     began: float
     ended: float = math.inf
+
+
+def may_offer_until(fault, node, asked):
+    """Returns until when a server with this fault may still make an offer to a node that has reported `staged`."""
+    # An earlier fault may have used up most of the time for which the report could wait for this server.
+    is_overdue = any(request.step == "staged" and request.ended - request.began > ANSWERED - SPREAD and
+                     fault.began < request.ended for request in node.requests)
+    # A confluent that wakes may answer a queued request, but not the next step of that boot.
+    if fault.effect == HANGS and (is_overdue or fault.began + ANSWERED - SPREAD < asked):
+        return fault.ended + SPREAD
+    # The offers end with the lease, long before a real node has rebooted.
+    if fault.effect in (STALLS_AGENT, ENDS_AGENT, LOSES_ETCD) and is_overdue:
+        return fault.began + shipped.TTL + SPREAD
+    return 0
 
 
 class Rack:
@@ -179,14 +194,12 @@ class Racks:
             self.finishing.wait(chance.uniform(0, WORK))
 
     def offers_again(self, node, server):
-        """A confluent that wakes from a long stall may answer a queued request, but not the next step of that boot."""
         asked = time.monotonic()
         if not node.step("offer", server, KEY_TIMEOUT):
             return False
         for fault in self.faults:
-            if fault.effect == HANGS and server in fault.servers and \
-                    fault.began + ANSWERED - SPREAD < asked < fault.ended + SPREAD:
-                self.repeat(lambda: time.monotonic() > fault.ended + SPREAD, "the next step of the boot", 0.1)
+            if server in fault.servers and asked < may_offer_until(fault, node, asked):
+                self.repeat(lambda: time.monotonic() > may_offer_until(fault, node, asked), "the node's next step", 0.1)
                 return node.step("offer", server, KEY_TIMEOUT)
         return True
 
