@@ -83,7 +83,8 @@ def test_the_commands_of_the_guide_withdraw_its_keys(room):
     assert "mgt3" not in head.type(f"cd {SITE}; cpio -tv <initramfs.cpio; tar -tvf initramfs.tgz")
     assert "nonmember_keys" not in head.login("collective check")[1]
 
-    repeat(head, "collective status --wait")
+    # This machine has only the configuration of a web server.
+    head.type("collective status --wait --timeout 90 --ignore web_server")
     head.type(change_key)
     repeat(head, SIGN)
     assert head.type(KEY).strip() != former
