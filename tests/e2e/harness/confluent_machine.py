@@ -1,8 +1,8 @@
 """Booted machines (machine.py) on which the real confluent is installed and runs under systemd as its own user.
 
 Confluent needs the Python packages of this host, so /usr is an overlay of this host's. The agent is installed from the
-package in the folder RELEASE, or else from the build in the folder BUILD. There is no SSH server: `ssh` asks the test to
-run the command on the other machine."""
+package in the folder RELEASE, or else from the build in the folder BUILD. There is no SSH server: `ssh` asks the test
+to run the command on the other machine."""
 
 import json
 import os
