@@ -27,10 +27,10 @@ def give_log_disk(server):
         pathlib.Path(server.folder, "service.cfg").write_text(f"[globals]\nlogdirectory = {folder}\n", "ascii")
 
 
-def start(make_site, versions=VERSIONS, **arguments):
+def start(make_site, versions=VERSIONS, ttl=shipped.TTL, **arguments):
     """mgt1 has n1 and n4, mgt2 has n2 and n5, and mgt3 has n3 and n6. Their BMCs' addresses come from the group."""
     confluents = RealConfluents(give_log_disk) if CONFLUENT else StandIns(give_log_disk, versions)
-    site = make_site(network=Namespaces(), ttl=shipped.TTL, confluent=confluents, **arguments)
+    site = make_site(network=Namespaces(), ttl=ttl, confluent=confluents, **arguments)
     site.start_servers(3)
     site.run("nodedefine probe")
     site.confluents.identify("probe")

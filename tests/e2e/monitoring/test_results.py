@@ -10,6 +10,7 @@ import pytest
 from harness import released, results, shipped
 from harness.confluents import followers
 from harness.findings import findings, wait_finding, wait_no_finding
+from harness.hosting import LONG_TTL
 from harness.ports import free_port
 from harness.small_disk import SIZE
 from harness.wait import holds_for, wait_until
@@ -140,7 +141,8 @@ def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_si
     def refuses():
         results.Logging(site).silent_nodes()
         return "Filesystem full" in str(mgt1.ask("retrieve", "/nodes/"))
-    site = results.start(new_site, hardware={"delay": 20}, status={"listen": f"127.0.0.1:{free_port()}"})
+    # The key of an outage ends with the lease, which has to outlast the restart of an agent.
+    site = results.start(new_site, ttl=LONG_TTL, hardware={"delay": 20}, status={"listen": f"127.0.0.1:{free_port()}"})
     mgt1, mgt2, mgt3 = site.servers
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2), results.full_log_disk(mgt3):
         wait_until(lambda: len(findings(mgt1.agent, "outage")) == 3, 60, "three outages")
