@@ -16,7 +16,8 @@ from harness.load import TIMEOUT, Refused, Writer
 from harness.racks import BREAKS, DELAYS, ENDS_AGENT, HANGS, LOSES_ETCD, POWER, STALLS_AGENT, Racks
 from harness.released import FORMER_BRIDGE, use_released
 
-pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
+# Five servers have the default lease. A neighbour's load would end leases, which is a fault outside the schedule.
+pytestmark = [pytest.mark.confluent, pytest.mark.needs("root"), pytest.mark.alone]
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 NODES = 50  # that are written to
@@ -151,7 +152,6 @@ def disturb(site, seconds, pauses=PAUSES):
 
 
 @pytest.mark.essential
-@pytest.mark.alone
 @pytest.mark.takes(110)
 def test_a_minute_of_faults_costs_no_write_no_confluent_and_no_console(new_site):
     disturb(shipped.start(new_site, RACKS), 60, PAUSES[:2])
