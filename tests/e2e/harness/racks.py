@@ -130,6 +130,9 @@ class Racks:
         self.faults.append(fault)
         yield
         fault.ended = time.monotonic()
+        # The agent may kill a bridge that has resumed, but has not answered yet.
+        if "bridge" in servers[0].losable and not bridge.dead:
+            shipped.supervise(self.site, SPREAD)
         if effect in (DELAYS, STALLS_AGENT, ENDS_AGENT, HANGS) and bridge.dead:
             fault.effect = BREAKS
 
