@@ -519,6 +519,8 @@ def test_thirty_members_of_which_eight_are_offline(world, browser):
     line = "8 members are offline: " + ", ".join(member.title for member in gone)
     wait_until(lambda: mgt1.ask("status")["summary"] == line, 60, "the headline")
     wait_metrics(mgt1, {"moved_nodes_total": 800, 'findings{level="warning"}': 8})
+    # It may have been computed while eight members had all nodes.
+    wait_no_finding(mgt1, "rebalance_due", deadline=60)
     assert [f["member"] for f in mgt1.ask("status")["findings"] if f["id"] == "offline"] == [m.title for m in gone]
     screen = mgt1.collective("status").out
     print(screen)
