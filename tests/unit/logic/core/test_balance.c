@@ -410,6 +410,8 @@ static double since(clock_t began)
 	return (double)(clock() - began) / CLOCKS_PER_SEC;
 }
 
+/* The bounds are those of a release build. Sanitizers and the lack of optimization make the planner
+ * several times slower, so such builds get SUITE_STEP times as long. */
 static void check_time(const char *what, double seconds)
 {
 	double slowest = 0, all;
@@ -432,8 +434,8 @@ static void check_time(const char *what, double seconds)
 		most = MAX(most, planner_load(p, i));
 	}
 	ck_assert_uint_le(most - fewest, 1);
-	ck_assert_msg(all < seconds, "%s took %.3f s", what, all);
-	ck_assert_msg(slowest < 0.1, "%s: a slice took %.3f s", what, slowest);
+	ck_assert_msg(all < seconds * SUITE_STEP, "%s took %.3f s", what, all);
+	ck_assert_msg(slowest < 0.1 * SUITE_STEP, "%s: a slice took %.3f s", what, slowest);
 }
 
 START_TEST(a_hundred_thousand_nodes_of_64_members)
