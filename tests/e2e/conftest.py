@@ -73,7 +73,9 @@ def pytest_runtest_protocol(item):
     if not hasattr(item.config, "workerinput"):
         yield
         return
-    rule = admission.SLOW if item.get_closest_marker("slow") else admission.SHORT
+    # An essential test is a slow one that CI keeps, and has the same load.
+    is_heavy = item.get_closest_marker("slow") or item.get_closest_marker("essential")
+    rule = admission.SLOW if is_heavy else admission.SHORT
     # the workers have their folders for temporary files in one of the whole run
     with admission.admitted(os.path.dirname(item.config.option.basetemp), rule, item.get_closest_marker("alone")):
         yield
