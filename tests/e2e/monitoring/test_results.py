@@ -18,6 +18,7 @@ from harness.wait import holds_for, wait_until
 pytestmark = pytest.mark.needs("root")
 
 DELAY = 6  # hardware.delay
+RESTART_DELAY = 20  # the same where confluent is restarted: it is killed if its start takes longer
 CONSOLES = 240  # seconds in which confluent notices that a BMC is gone, or tries it again
 
 
@@ -111,9 +112,9 @@ def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
 
 @pytest.mark.confluent
 @pytest.mark.essential
-@pytest.mark.takes(50)
+@pytest.mark.takes(90)
 def test_a_full_log_disk_is_reported_and_gets_no_confluent_killed(new_site):
-    site = results.start(new_site, hardware={"delay": DELAY})
+    site = results.start(new_site, hardware={"delay": RESTART_DELAY})
     mgt1, mgt2, mgt3 = site.servers
     with open(mgt1.logs / "filler", "wb") as filler:
         os.posix_fallocate(filler.fileno(), 0, SIZE * 92 // 100)
@@ -121,7 +122,7 @@ def test_a_full_log_disk_is_reported_and_gets_no_confluent_killed(new_site):
     assert findings(mgt3.agent, "outage") == []
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2):
         for server in mgt1, mgt2:
-            assert " full" in wait_finding(mgt3.agent, "outage", server.title)["text"]
+            assert " full" in wait_finding(mgt3.agent, "outage", server.title, 60)["text"]
         wait_until(lambda: managed(site, mgt3) == results.NODES, 90, "the nodes to move")
     wait_no_finding(mgt3.agent, "log_disk", deadline=60)
     for server in mgt1, mgt2:
@@ -130,7 +131,7 @@ def test_a_full_log_disk_is_reported_and_gets_no_confluent_killed(new_site):
             assert "restart confluent" in wait_finding(mgt3.agent, "logs_stopped", server.title, 60)["remedy"]
         else:
             wait_finding(mgt3.agent, "outage", server.title)
-    shipped.supervise(site, DELAY)
+    shipped.supervise(site, RESTART_DELAY)
     assert "killed" not in mgt3.agent.collective("history").out
     restart_until_ok(site, mgt1, mgt2)
 
@@ -142,7 +143,8 @@ def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_si
         results.Logging(site).silent_nodes()
         return "Filesystem full" in str(mgt1.ask("retrieve", "/nodes/"))
     # The key of an outage ends with the lease, which has to outlast the restart of an agent.
-    site = results.start(new_site, ttl=LONG_TTL, hardware={"delay": 20}, status={"listen": f"127.0.0.1:{free_port()}"})
+    site = results.start(new_site, ttl=LONG_TTL, hardware={"delay": RESTART_DELAY},
+                         status={"listen": f"127.0.0.1:{free_port()}"})
     mgt1, mgt2, mgt3 = site.servers
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2), results.full_log_disk(mgt3):
         wait_until(lambda: len(findings(mgt1.agent, "outage")) == 3, 60, "three outages")
