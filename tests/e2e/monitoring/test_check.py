@@ -268,9 +268,10 @@ def test_pending_nodes_that_cannot_boot_are_named(dep):
         server.wait_idle()
     report = check(agent)
     agent.run("noderemove p,p601,twin")
+    # Removing them keeps confluent 4 as busy as defining them, and each look at its nodes adds to its work.
     for server in dep.servers:
-        wait_until(lambda s=server: not any(re.fullmatch(r"p\d+", node) for node in s.state()["nodes"]), DEADLINE,
-                   f"{server} to have none of the nodes")
+        wait_until(lambda s=server: not any(re.fullmatch(r"p\d+", node) for node in s.state()["nodes"]), 3 * DEADLINE,
+                   f"{server} to have none of the nodes", every=1)
         server.wait_idle()
     expect_finding("pending_profile", report, text="has a profile without boot files: p1 (local on mgt2, mgt3)")
     expect_finding("pending_unknown", report, text=": p601")
