@@ -132,8 +132,9 @@ class Machine:
     def _state(self):
         return self.run("systemctl", "is-system-running", check=False).strip()
 
-    def ask(self, *argv, stdin="", timeout=100):
-        """(exit status, standard output, standard error) of a command there."""
+    def ask(self, *argv, stdin="", timeout=240):
+        """(exit status, standard output, standard error) of a command there. Confluent 4.0 can hang in its shutdown,
+        and systemd then waits 90 s, once or twice, before it kills it."""
         try:
             first = self._first_process()
         except (OSError, IndexError):
