@@ -148,8 +148,10 @@ class Server(Agent):
     def client(self, urls=None, files=None):
         """A client of etcd with this server's certificate, or with what `files` has (ca.pem, server.pem)."""
         folder = files or self.etcd_path()
-        made = EtcdClient(urls or [self.etcd.url], os.path.join(folder, "ca.pem"),
-                          [os.path.join(folder, "server.pem")])
+        # OpenSSL opens the file for the certificate and again for the key, and the agent may replace it in between.
+        with open(os.path.join(folder, "server.pem"), "rb") as pair:
+            made = EtcdClient(urls or [self.etcd.url], os.path.join(folder, "ca.pem"),
+                              [f"/proc/self/fd/{pair.fileno()}"])
         # the way of the test may lead through another address than the certificate has
         made.context.check_hostname = False
         return made
