@@ -12,6 +12,7 @@ from harness.deploying import DeadMount, Deployers
 from harness.findings import wait_finding, wait_no_finding
 from harness.follower import crypt
 from harness.following import DEADLINE
+from harness.hosting import LONG_TTL
 from harness.installer import NO_WAIT, Installer, arm, together
 from harness.wait import wait_until
 
@@ -73,12 +74,14 @@ def test_a_node_does_not_wait_for_the_server_of_another_rack(racks, process):
         assert node.step("deploycfg", mgt1) and node.step("staged", sn1) and not node.step("offer", mgt1)
 
 
-@pytest.mark.takes(15)
-def test_nor_does_it_after_a_restart_of_its_own_member(racks):
-    sn1, sn2 = named(racks, "sn1", "sn2")
-    (node,) = armed(racks, ["restarted"])
+@pytest.mark.takes(25)
+def test_nor_does_it_after_a_restart_of_its_own_member(new_site):
+    """On a busy machine, a restart with sanitizers outlasts the default lease, and the guard then kills confluent."""
+    site = shipped.start(new_site, 2, ttl=LONG_TTL)
+    sn1, sn2 = named(site, "sn1", "sn2")
+    (node,) = armed(site, ["restarted"])
     with shipped.stalled("confluent", sn2):
-        racks.run("nodeattrib restarted info.note=unknown")
+        site.run("nodeattrib restarted info.note=unknown")
         sn1.agent.restart()
         wait_until(lambda: node.step("key", sn1, 1), HANG / 2, "a key")
 

@@ -20,9 +20,9 @@ TTL = 6
 HEADS = 3
 
 
-def start(make_site, service_nodes=0, **arguments):
+def start(make_site, service_nodes=0, ttl=TTL, **arguments):
     """Three heads on a wire, and the service nodes sn1, sn2, …. The Nth of all servers has the console of node nN."""
-    site = make_site(network=Namespaces(), ttl=TTL, **arguments).start(HEADS)
+    site = make_site(network=Namespaces(), ttl=ttl, **arguments).start(HEADS)
     for number in range(1, service_nodes + 1):
         server, node = site.server(f"sn{number}"), f"n{HEADS + number}"
         server.revive()
