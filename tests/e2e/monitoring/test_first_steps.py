@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from harness.certs import Authority
 from harness.findings import findings, wait_finding, wait_no_finding
 from harness.hosting import External
 from harness.networks import Namespaces
@@ -32,7 +33,9 @@ def test_the_external_etcd_is_tested_before_the_first_invitation(new_site):
     mgt1.use_password("app", "mistyped")
     expect_error("password")
     mgt1.use_password("app", "apppw")
-    for change, error in (({"ca": None}, "certificate"), ({"prefix": "/other/"}, "permission"),
+    # Without etcd.ca the agent parses the system's long list, which with sanitizers can outlast the connect timeout.
+    other_ca = Authority(f"{site.folder}/other-ca").ca
+    for change, error in (({"ca": other_ca}, "certificate"), ({"prefix": "/other/"}, "permission"),
                           ({"allow_loopback": None}, "loopback")):
         mgt1.config["etcd"] = {name: value for name, value in (good | change).items() if value}
         mgt1.restart()

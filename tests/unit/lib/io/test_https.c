@@ -277,6 +277,15 @@ START_TEST(a_certificate_of_another_ca_is_not)
 }
 END_TEST
 
+START_TEST(without_a_ca_the_error_names_those_of_the_system)
+{
+	server_start();
+	request_to("127.0.0.1", NULL, NULL, NULL);
+	check_failed("does not verify against the system's CAs");
+	ck_assert(!last.sent);
+}
+END_TEST
+
 START_TEST(a_ca_behind_a_descriptor_is_named_by_where_it_comes_from)
 {
 	char path[PATH_MAX_LEN], ca[PATH_MAX_LEN];
@@ -467,6 +476,7 @@ static Suite *io_https_suite(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, a_server_with_a_certificate_of_our_ca_is_trusted);
 	tcase_add_loop_test(tc, a_certificate_of_another_ca_is_not, 0, 2);
+	tcase_add_test(tc, without_a_ca_the_error_names_those_of_the_system);
 	tcase_add_loop_test(tc, a_ca_behind_a_descriptor_is_named_by_where_it_comes_from, 0, 2);
 	tcase_add_test(tc, a_certificate_for_another_address_is_not);
 	tcase_add_test(tc, the_name_is_what_counts_and_not_where_it_leads);
