@@ -1,14 +1,16 @@
 """The guide, typed into interactive login shells of three booted servers with the real confluent."""
 
+import json
 import re
 
 import pytest
 
 from harness.confluent import BMC_PASSWORD
 from harness.confluent_machine import Room
-from harness.confluent_steps import enable, repeat
+from harness.confluent_steps import DEADLINE, enable, repeat
 from harness.installer import together
 from harness.manual import blocks, literals, read_page, replay
+from harness.wait import wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
@@ -66,7 +68,14 @@ def test_nodes(reader):
     assert reader.transcript("nodes.md") >= 15
 
 
-@pytest.mark.takes(20)
+def rekey_is_over(server):
+    """There is a note until the last etcd has restarted."""
+    facts = json.loads(server.type("collective rekey --status --json"))
+    assert facts["stage"] == "idle" and "note" not in facts, facts
+    return True
+
+
+@pytest.mark.takes(60)
 def test_hardware_and_secrets(reader):
     hosts = "".join(f"{reader.room.bmc()} n{number}-bmc\n" for number in range(1, 5))
     for server in reader.room.servers.values():
@@ -81,6 +90,9 @@ def test_hardware_and_secrets(reader):
     assert "Serial" in reader.block("hardware.md", "What differs by member")
     reader.type("collective rekey")
     assert reader.type(blocks("Passwords of nodes", "secrets.md")[0][1]).strip() == BMC_PASSWORD
+    # The change outlasts the command, and the next tests share this site.
+    servers = reader.room.servers.values()
+    wait_until(lambda: all(map(rekey_is_over, servers)), 2 * DEADLINE, "the change to end", every=1)
 
 
 @pytest.mark.takes(20)
