@@ -252,7 +252,8 @@ def test_master_keys_survive_a_change_of_the_collective_key(site):
     switch_off(site, server.agent)
     wait_until(lambda: succeeds(site.racks[0].agent, "delete", "sn3"), DEADLINE, "sn3 to be deleted")
     succeeds(site.racks[0].agent, "rekey")
-    wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id, DEADLINE, "the record to be sealed again")
+    # Before that, the leader restarts each etcd in turn.
+    wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id, 120, "the record to be sealed again")
 
 
 def test_an_upgrade_replaces_no_master_key(new_site, each_etcd):
