@@ -115,6 +115,9 @@ def show_output(screens, manager, keyboard=None):
 
 
 def work(screens, manager):
+    if CONFLUENT:
+        # A former session may echo until the bridge restores the method. Confluent then reconnects, and drops keys.
+        manager.has("n2", "console.method", "ipmi")
     show_output(screens, manager)
     wait_until(lambda: "n2" in manager.state()["consoles"], DEADLINE, "the console to be open")
     for screen in screens:
