@@ -375,6 +375,16 @@ const struct roster_member *roster_leader_member(const struct roster *r)
 	return m && m->present && m->valid ? m : NULL;
 }
 
+const struct roster_member *roster_reported_leader(
+	const struct roster *r, const char *self, bool self_leads)
+{
+	const struct roster_member *leader = roster_leader_member(r);
+
+	if (leader && text_eq(leader->name, self) && !self_leads)
+		return NULL;
+	return leader;
+}
+
 const struct roster_member *roster_lease_owner(
 	const struct roster *r, int64_t lease, const char *name)
 {

@@ -141,6 +141,10 @@ usec_t roster_gone_since(const struct roster_member *m, usec_t moved_at, int64_t
 /* The leader: the member that the leader key names. NULL if the key does not exist or has no lease,
  * or if the member has no valid record. */
 const struct roster_member *roster_leader_member(const struct roster *r);
+/* The leader that the member `self` reports, or NULL. It names itself only while it leads: its
+ * lease can end, and another member can be elected, before this roster shows that. */
+const struct roster_member *roster_reported_leader(
+	const struct roster *r, const char *self, bool self_leads);
 /* The member whose active key hangs on this lease, preferably the one with this name; NULL: there
  * is none. */
 const struct roster_member *roster_lease_owner(

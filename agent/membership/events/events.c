@@ -106,13 +106,11 @@ static int64_t not_after(int64_t revision, int64_t copy)
 static const struct roster_member *acting_leader(const struct events *e)
 {
 	const struct member *member = e->member;
-	const struct roster_member *leader = roster_leader_member(member_roster(member));
 
-	if (!e->quorum || !leader)
+	if (!e->quorum)
 		return NULL;
-	if (text_eq(leader->name, member_name(member)) && !member_leads(member))
-		return NULL;
-	return leader;
+	return roster_reported_leader(
+		member_roster(member), member_name(member), member_leads(member));
 }
 
 static bool leader_news(const struct events *e, int64_t copy, struct news *ret)

@@ -176,7 +176,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 void gather_members(struct gather *g)
 {
 	const struct roster *roster = survivor_roster(g->survivor);
-	const struct roster_member *leader = roster_leader_member(roster);
+	const struct roster_member *leader =
+		roster_reported_leader(roster, g->facts.name, member_leads(g->member));
 	CLEANUP(freep) const struct roster_member **list = xcalloc(ROSTER_MAX, sizeof(*list));
 	unsigned n = roster_list(roster, 0, gather_by_name, list, ROSTER_MAX);
 	struct facts *f = &g->facts;

@@ -367,7 +367,8 @@ static void add_counters(json *answer, const struct command_env *env)
 static json *show_collective(const struct command_env *env, bool verbose)
 {
 	const struct roster *roster = member_roster(env->parts->member);
-	const struct roster_member *leader = roster_leader_member(roster);
+	const struct roster_member *leader = roster_reported_leader(
+		roster, env->rt->identity->name, member_leads(env->parts->member));
 	bool quorum = member_quorum(env->parts->member);
 	const char *removed = member_removed(env->parts->member);
 	json *answer = json_new_object();

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness.httpproxy import HttpProxy
 from harness.wait import holds_for, wait_until
 
 
@@ -92,6 +93,34 @@ def test_a_leader_paused_beyond_its_ttl_writes_nothing_before_it_knows_where_it_
                not (key.key.startswith(world3.key("presence/")) and f"Z-{new}-" in key.key)]
     assert foreign == [], "it changed nothing but its own active key"
     assert world3.leader_key().value == new
+
+
+@pytest.mark.takes(10)
+@pytest.mark.usefixtures("short_leases")
+def test_a_leader_with_quorum_but_without_a_valid_lease_does_not_name_itself(world):
+    """Its keepalives arrive, but get no answer. So its key stays in etcd, and it can't know that."""
+    def on_request(_proxy, connection, path, _body):
+        connection.note = path
+
+    def on_answer(_proxy, connection, _data):
+        if (connection.note or "").endswith("/keepalive"):
+            raise ConnectionResetError
+
+    def suspended_with_quorum():
+        show, status = mgt1.raw_show(True), mgt1.ask("status")
+        states = {row["machine"]: row["state"] for row in show["machines"]}
+        return states["leader"] == "suspended" and show["quorum"] and status["quorum"] and (show, status)
+
+    world.net.kind = HttpProxy
+    mgt1, _ = world.found()
+    world.settled([mgt1])
+    (proxy,) = mgt1.proxies
+    proxy.on_request, proxy.on_answer = on_request, on_answer
+    show, status = wait_until(suspended_with_quorum, 60, "a read to restore the quorum of the suspended leader")
+    assert (show["leader"], show["active"]) == ("", ["mgt1"])
+    assert (status["leader"], status["members"][0]["state"]) == ("", "active")
+    proxy.on_answer = None
+    assert world.settled([mgt1]) is mgt1
 
 
 @pytest.mark.takes(18)

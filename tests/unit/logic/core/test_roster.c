@@ -247,6 +247,20 @@ START_TEST(the_leader_key_follows_the_same_order)
 }
 END_TEST
 
+START_TEST(a_member_reports_itself_as_the_leader_only_while_it_leads)
+{
+	struct key_info key = {
+		.present = true, .create_rev = 5, .mod_rev = 5, .lease = 7, .value = "a"};
+
+	member("a", 2, true, true);
+	ck_assert_ptr_null(roster_reported_leader(r, "a", false));
+	ck_assert(roster_update_leader(r, &key, 0));
+	ck_assert_str_eq(roster_reported_leader(r, "a", true)->name, "a");
+	ck_assert_ptr_null(roster_reported_leader(r, "a", false));
+	ck_assert_str_eq(roster_reported_leader(r, "b", false)->name, "a");
+}
+END_TEST
+
 START_TEST(a_listing_removes_what_it_does_not_mention)
 {
 	struct key_info key = {
@@ -476,6 +490,7 @@ TCase *core_roster_case(void)
 	tcase_add_loop_test(tc, news_in_any_order_end_at_the_newest, 0, 6);
 	tcase_add_test(tc, an_absence_in_a_read_counts_with_the_revision_of_the_read);
 	tcase_add_test(tc, the_leader_key_follows_the_same_order);
+	tcase_add_test(tc, a_member_reports_itself_as_the_leader_only_while_it_leads);
 	tcase_add_test(tc, a_listing_removes_what_it_does_not_mention);
 	tcase_add_test(tc, a_second_listing_of_the_same_changes_nothing);
 	tcase_add_test(tc, lists_are_filtered_and_sorted);
