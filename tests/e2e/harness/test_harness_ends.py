@@ -104,8 +104,9 @@ def test_a_restart_does_not_excuse_the_crash_of_an_agent(world):
 
 def test_an_end_fails_the_test_in_which_it_happens_and_no_other(tmp_path):
     (tmp_path / "test_careless.py").write_text(CARELESS)
+    # Options that are meant for the outer run, such as -k or -x, would change which of these tests run.
+    env = dict(os.environ, PYTHONPATH=str(TOP / "tests/e2e"), PYTEST_ADDOPTS="")
     done = subprocess.run([sys.executable, "-m", "pytest", "-p", "conftest", "-v"], cwd=tmp_path, text=True,
-                          env=dict(os.environ, PYTHONPATH=str(TOP / "tests/e2e")), capture_output=True, timeout=120,
-                          check=False)
+                          env=env, capture_output=True, timeout=120, check=False)
     assert done.returncode == 1 and re.findall(r"::test_(\w+ [A-Z]+)", done.stdout) == [
         "unnoticed FAILED", "cleaned_up FAILED", "planned PASSED", "teardown PASSED", "teardown ERROR"], done
