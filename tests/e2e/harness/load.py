@@ -46,10 +46,14 @@ class Writer(threading.Thread):
                 self.last_error = error
             time.sleep(PAUSE)
 
-    def longest_gap(self):
-        """The time after the last acknowledgement counts, too."""
+    def longest_gap_times(self):
+        """(its beginning, its end). The time after the last acknowledgement counts, too."""
         times = sorted([*self.kept.values(), self.ended or time.monotonic()])
-        return max((b - a for a, b in zip(times, times[1:])), default=0.0)
+        return max(zip(times, times[1:]), key=lambda pair: pair[1] - pair[0], default=(times[0], times[0]))
+
+    def longest_gap(self):
+        began, ended = self.longest_gap_times()
+        return ended - began
 
     def assert_gap(self, gap):
         assert self.kept, f"nothing was ever written: {self.last_error}"
@@ -116,6 +120,9 @@ class Load:
         site.seen("without an acknowledged write: at the agents for "
                   f"{self.nodes.longest_gap():.1f} s, at etcd for {self.direct.longest_gap():.1f} s at most")
         for writer in (self.nodes, self.direct):
+            # The report of a failure has only the end of the log, and the gap may lie minutes before that.
+            if writer.longest_gap() > gap:
+                print(site.dump(*writer.longest_gap_times()))
             writer.assert_gap(gap)
         self.check()
 

@@ -13,7 +13,7 @@ from harness.echo import echo
 from harness.etcd import EtcdCluster
 from harness.etcdclient import EtcdClient, EtcdError
 from harness.fleet import Recorder
-from harness.load import Writer
+from harness.load import Load, Writer
 from harness.own import ServerEtcd
 from harness.process import Died, Process
 from harness.proxy import Network
@@ -223,6 +223,16 @@ def test_the_time_after_the_last_write_is_a_gap():
     writer.assert_gap(11.5)
     with pytest.raises(AssertionError, match="for 11.0 s"):
         writer.assert_gap(10)
+
+
+def test_a_gap_that_is_too_long_shows_its_part_of_the_log(capsys):
+    site = types.SimpleNamespace(seen=lambda text: None, dump=lambda since, until: f"the log from {since} to {until}")
+    load = Load(site, [])
+    load.stop()
+    load.nodes.kept, load.nodes.ended = {1: 100, 2: 101, 3: 121}, 122
+    with pytest.raises(AssertionError, match="for 20.0 s"):
+        load.judge()
+    assert capsys.readouterr().out == "the log from 101 to 121\n"
 
 
 def test_a_writer_outlives_the_disk_of_its_etcd(tmp_path):
