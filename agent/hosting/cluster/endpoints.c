@@ -21,7 +21,8 @@
 
 struct cluster_endpoints {
 	struct cluster_endpoints_config config;
-	char *using; /* endpoints and keys that the client was made from */
+	char *keys;  /* that the client's certificates were made from */
+	char *urls;  /* that the client uses */
 	usec_t made; /* wall time; the client's certificate was made then */
 	struct worker_job *job;
 	bool unsaved;
@@ -71,16 +72,21 @@ static void endpoints_save(struct cluster_endpoints *e)
 		e->job = worker_write(c->rt->worker, writes, endpoints_on_saved, e);
 }
 
-/* Everything that the client is made from, as a text to compare. */
-static char *endpoints_describe(const struct cluster_endpoints *e)
+/* Everything that the client's certificates are made from, as a text to compare. */
+static char *endpoints_describe_keys(const struct runtime *rt)
 {
-	const struct bundle *bundle = e->config.rt->identity->bundle;
-	CLEANUP(freep) char *setup = local_etcd_setup_text(e->config.rt->conf, bundle, "");
+	const struct bundle *bundle = rt->identity->bundle;
+	CLEANUP(freep) char *setup = local_etcd_setup_text(rt->conf, bundle, "");
 	char issuer[SEAL_KEY_ID_LEN + 1] = "";
-	char *text;
 
 	(void)!seal_key_id(bundle->key, issuer, NULL);
-	text = xasprintf("%s %s", issuer, setup);
+	return xasprintf("%s %s", issuer, setup);
+}
+
+static char *endpoints_describe_urls(const struct bundle *bundle)
+{
+	char *text = xstrdup("");
+
 	for (size_t i = 0; i < bundle->endpoint_count; i++) {
 		CLEANUP(freep) char *before = text;
 
@@ -89,25 +95,35 @@ static char *endpoints_describe(const struct cluster_endpoints *e)
 	return text;
 }
 
+/* A new certificate replaces every connection, so other endpoints alone don't get one. All members learn of them at the
+ * same moment, and on busy servers so many handshakes outlast the timeouts of writes and keepalives. */
 static void endpoints_use(struct cluster_endpoints *e)
 {
 	const struct cluster_endpoints_config *c = &e->config;
 	usec_t now = clock_wall();
-	CLEANUP(freep) char *wanted = endpoints_describe(e);
+	CLEANUP(freep) char *keys = endpoints_describe_keys(c->rt);
+	CLEANUP(freep) char *urls = endpoints_describe_urls(c->rt->identity->bundle);
+	bool renew = !text_eq(keys, e->keys) || cluster_certificate_is_old(e->made, now);
 	struct err err = {""};
+	int rc;
 
-	if (text_eq(wanted, e->using) && !cluster_certificate_is_old(e->made, now))
+	if (!renew && text_eq(urls, e->urls))
 		return;
-	if (member_reconfigure(c->member, c->rt->conf, &err) < 0) {
+	rc = renew ? member_reconfigure(c->member, c->rt->conf, &err)
+		   : member_update_endpoints(c->member, c->rt->conf, &err);
+	if (rc < 0) {
 		CLEANUP(freep)
 		char *text = xasprintf("cannot use the current etcd endpoints: %s", err.text);
 
 		report_change(e->trouble, true, text);
 		return;
 	}
-	free(e->using);
-	e->using = TAKE(wanted);
-	e->made = now;
+	free(e->keys);
+	e->keys = TAKE(keys);
+	free(e->urls);
+	e->urls = TAKE(urls);
+	if (renew)
+		e->made = now;
 }
 
 static bool endpoints_same(const struct bundle *bundle, char *const *urls, size_t n)
@@ -201,7 +217,8 @@ struct cluster_endpoints *cluster_endpoints_new(const struct cluster_endpoints_c
 	struct cluster_endpoints *e = xcalloc(1, sizeof(*e));
 
 	e->config = *config;
-	e->using = endpoints_describe(e);
+	e->keys = endpoints_describe_keys(config->rt);
+	e->urls = endpoints_describe_urls(config->rt->identity->bundle);
 	e->made = clock_wall();
 	e->trouble = report_new(config->rt->loop, "etcd", 0);
 	return e;
@@ -213,6 +230,7 @@ void cluster_endpoints_free(struct cluster_endpoints *e)
 		return;
 	worker_forget(e->job);
 	report_free(e->trouble);
-	free(e->using);
+	free(e->keys);
+	free(e->urls);
 	free(e);
 }

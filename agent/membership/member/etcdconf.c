@@ -116,12 +116,14 @@ static int etcdconf_issue(struct etcdconf *ec, const struct bundle *bundle,
 	return rc;
 }
 
-static void take_endpoints(
+void etcdconf_take_endpoints(
 	struct etcdconf *ec, const struct conf *conf, const struct bundle *bundle)
 {
 	bool from_conf = !bundle || (!bundle->own_etcd && conf_given(conf, CONF_ETCD_ENDPOINTS));
 	size_t n = from_conf ? conf->etcd.endpoints.n : bundle->endpoint_count;
 
+	while (ec->n_endpoints)
+		free(ec->endpoints[--ec->n_endpoints]);
 	for (size_t i = 0; i < n && i < CONF_ENDPOINTS_MAX; i++)
 		ec->endpoints[ec->n_endpoints++] =
 			xstrdup(from_conf ? conf->etcd.endpoints.url[i] : bundle->endpoints[i]);
@@ -151,7 +153,7 @@ int etcdconf_make(struct etcdconf **ret, const struct conf *conf, const struct b
 	for (size_t i = 0; i < ARRAY_SIZE(ec->in_memory); i++)
 		ec->in_memory[i] = -1;
 	ec->builtin = own;
-	take_endpoints(ec, conf, bundle);
+	etcdconf_take_endpoints(ec, conf, bundle);
 	/* the options are for an etcd that somebody has configured, perhaps for a move to it */
 	ec->prefix =
 		xstrdup(own || (bundle && !conf_given(conf, CONF_ETCD_PREFIX)) ? bundle->prefix

@@ -33,6 +33,9 @@ struct etcdconf {
  * collective's own etcd the certificate is made here, for the identity. */
 int etcdconf_make(struct etcdconf **ret, const struct conf *conf, const struct bundle *bundle,
 	const struct identity *id, struct err *err) MUST_CHECK;
+/* Replaces the endpoints, and keeps the credentials. */
+void etcdconf_take_endpoints(
+	struct etcdconf *ec, const struct conf *conf, const struct bundle *bundle);
 /* The options for etcd_new() that follow from ec; all others are 0. The texts still belong to
  * ec. */
 struct etcd_config etcdconf_client(const struct etcdconf *ec);

@@ -539,6 +539,15 @@ int member_reconfigure(struct member *m, const struct conf *conf, struct err *er
 	return 0;
 }
 
+int member_update_endpoints(struct member *m, const struct conf *conf, struct err *err)
+{
+	struct etcd_config config;
+
+	etcdconf_take_endpoints(m->ec, conf, m->identity->bundle);
+	config = etcdconf_client(m->ec);
+	return etcd_reconfigure(m->etcd, &config, err);
+}
+
 void member_free(struct member *m)
 {
 	if (!m)

@@ -55,8 +55,11 @@ void member_stop(struct member *m, void (*done)(void *arg), void *arg);
 /* From now on this member does not try to become the leader. */
 void member_abstain(struct member *m);
 
-/* Uses the endpoints and keys that the identity's bundle has now, without an interruption. */
+/* Uses the endpoints and keys that the identity's bundle has now. Calls under way go on; later ones open new connections,
+ * with a new certificate. */
 int member_reconfigure(struct member *m, const struct conf *conf, struct err *err) MUST_CHECK;
+/* Uses the endpoints that the identity's bundle has now, and keeps the certificate and the connections. */
+int member_update_endpoints(struct member *m, const struct conf *conf, struct err *err) MUST_CHECK;
 
 const char *member_name(const struct member *m);
 const char *member_prefix(const struct member *m);

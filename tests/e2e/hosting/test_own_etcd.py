@@ -1,6 +1,9 @@
 """Nobody has configured an etcd: the members run their own, and it outlives what happens to their servers."""
 
+import contextlib
 import os
+import pathlib
+import re
 import socket
 
 import pytest
@@ -156,6 +159,29 @@ def test_f61_of_two_servers_only_the_first_one_is_needed(new_site):
     site.settled([mgt1, mgt2])
     load.goes_on()
     load.judge(gap=mgt2.ttl + RESTART)
+
+
+def client_certificates(member):
+    """The PEM texts in the agent's files that exist in memory only."""
+    found = set()
+    for descriptor in pathlib.Path(f"/proc/{member.process.pid}/fd").iterdir():
+        # The agent closes other descriptors all the time.
+        with contextlib.suppress(FileNotFoundError):
+            if os.readlink(descriptor).startswith("/memfd:"):
+                found.update(re.findall(rb"BEGIN CERTIFICATE-+([^-]+)", descriptor.read_bytes()))
+    return found
+
+
+@pytest.mark.needs("root")
+def test_other_voters_cost_no_new_certificate_which_would_end_every_connection(new_site):
+    site = new_site(confluent=None)
+    mgt1, _ = site.found()
+    before = client_certificates(mgt1)
+    assert len(before) == 2, "the authority's and its own"
+    for title in ("mgt2", "mgt3"):
+        site.add(mgt1, title)
+    wait_until(lambda: len(mgt1.raw_show(verbose=True)["etcd"]) == 3, 120, "mgt1 to have three endpoints")
+    assert client_certificates(mgt1) == before
 
 
 @pytest.mark.takes(100)
