@@ -185,8 +185,10 @@ def test_other_voters_cost_no_new_certificate_which_would_end_every_connection(n
 
 
 @pytest.mark.takes(100)
+@pytest.mark.alone
 @pytest.mark.usefixtures("short_leases")
 def test_f62_etcd_grows_to_five_and_back_while_nodes_are_defined(new_site):
+    """Five servers, of which two start at once, need all processors to keep the gaps in writing within their bound."""
     site = new_site(etcd=BuiltIn(installed=["default"] * 2 + ["3.5"] * 3, voters=5), network=Namespaces(),
                     confluent=None)
     members, load = started_with(site, 5, wanted=5)
