@@ -8,7 +8,8 @@ releases='0.1.0 31bbb0f
 0.3.0 dbf16303
 0.4.0 cb1c2508
 0.5.0 3eb14fee
-0.6.0 6c7a66c0'
+0.6.0 6c7a66c0
+0.7.0 dbf8a1a1'
 
 fail() {
 	echo "released.sh: $*" >&2

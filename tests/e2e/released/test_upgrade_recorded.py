@@ -30,11 +30,12 @@ def shipped(name):
 # Module scope also keeps these tests on one worker, where none waits for the addresses of another.
 @pytest.fixture(name="recordings", scope="module")
 def load_recordings():
-    return {release: load(release, "collective.json") for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")}
+    return {release: load(release, "collective.json")
+            for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")}
 
 
 @pytest.fixture(name="recorded",
-                params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0"])
+                params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
 def choose_recording(request, recordings):
     return recordings[request.param]
 
@@ -192,7 +193,7 @@ def check_role(member):
 
 @pytest.mark.needs("root")
 @pytest.mark.takes(15)
-@pytest.mark.parametrize("recorded", ["0.5.0", "0.6.0"], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.5.0", "0.6.0", pytest.param("0.7.0", marks=pytest.mark.slow)], indirect=True)
 def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, members, recorded):
     mgt1, _, _ = [member.start() for member in members]
     recorded_site.settled(members)
@@ -208,11 +209,11 @@ def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, mem
     check_answers(mgt1, undo)
     check_secrets(mgt1, undo)
     nodes = stored(mgt1)["nodes"]
-    assert {name: nodes[name]["crypted.selfapikey"] for name in ("keyed", "staged", "diskless")} == recorded["keys"]
+    assert {name: nodes[name]["crypted.selfapikey"] for name in recorded["keys"]} == recorded["keys"]
 
 
 @pytest.mark.takes(10)
-@pytest.mark.parametrize("recorded", ["0.6.0"], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.6.0", "0.7.0"], indirect=True)
 def test_a_recorded_command_is_undone_and_an_undo_is_redone(recorded_site, members, recorded):
     mgt1, _, _ = [member.start() for member in members]
     recorded_site.settled(members)
@@ -220,6 +221,24 @@ def test_a_recorded_command_is_undone_and_an_undo_is_redone(recorded_site, membe
         collective(mgt1, "undo", revision)
     assert mgt1.run("nodeattrib corrected,removed location.u") == "corrected: location.u: 2\nremoved: location.u: 1\n"
     assert collective(mgt1, "secret", "get", "removed", "bmcpass").out.strip() == "own"
+
+
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("recorded", ["0.7.0"], indirect=True)
+def test_recorded_installers_are_named_and_their_server_keeps_them(recorded_site, members, recorded):
+    mgt1, mgt2, mgt3 = members
+    for member in (mgt1, mgt2):
+        member.start()
+    row = wait_finding(mgt1, "install_cut_off", deadline=60)
+    assert row["text"] == "2 nodes have not finished installing since their server mgt3 was lost: installer[1:2]"
+
+    def stored_nodes():
+        return json.loads(recorded_site.etcd.get(recorded_site.key("installers/mgt3")).value)["nodes"]
+    with recorded_site.set_up():
+        mgt1.run("nodeattrib installer1 deployment.pendingprofile= deployment.profile=rocky-9")
+    mgt3.start()
+    unfinished = {"installer2": recorded["installers"]["nodes"]["installer2"] | {"lost": True}}
+    wait_until(lambda: stored_nodes() == unfinished, 60, "mgt3 to update its record")
 
 
 def files_below(folder):
@@ -257,7 +276,8 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
 
 
 @pytest.mark.needs("root")
-@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0"])
+@pytest.mark.parametrize("release",
+                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
 @pytest.mark.takes(15)
 def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request, release):
     enabled = load(release, "confluent.json")
