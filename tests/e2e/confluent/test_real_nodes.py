@@ -114,19 +114,20 @@ def test_a_new_member_reaches_the_old_nodes(room):
 
 
 def set_up_keepalived(room, servers):
-    """As the guide has it, except that the certificates come last, when `check` has missed them."""
-    (copy,), (certify, restart), (start,) = blocks("Survive the loss of a server", "deployment.md")
+    """As the guide of 0.7.0 has it, except that the certificates come last, when `check` has missed them."""
+    copy = "cp /usr/share/collective/keepalived.conf /etc/keepalived/keepalived.conf"
+    certify = "/usr/share/collective/floating-certificate 10.1.0.1 10.1.0.2 10.1.0.3"
     for server in servers:
         server.shell("[ -e /usr/share/collective ] || ln -s /usr/local/share/collective /usr/share; "
                      "mkdir /etc/keepalived")
         server.type(f"{copy} && sed -i s/=eth0/=lan/ /etc/keepalived/keepalived.conf")
         ip(server.host, f"address delete {server.address}/16 dev lan", f"address add {server.fixed}/16 dev lan")
     room.floats = True
-    together(lambda server: server.type(start), servers)
+    together(lambda server: server.type("systemctl enable --now keepalived"), servers)
     wait_until(lambda: all(one.holds(one.address) for one in servers), DEADLINE, "the addresses", every=0.5)
     assert "floating_certificate" in findings(servers[0], "check")
     for server in servers:
-        server.type(f"{certify} && {restart}")
+        server.type(f"{certify} && systemctl restart httpd")
 
 
 @pytest.mark.takes(90)
