@@ -328,6 +328,9 @@ void coord_input(struct coord *c, usec_t now, const struct coord_event *event)
 	case COORD_ABSTAIN:
 		c->abstains = true;
 		break;
+	case COORD_ANNOUNCE:
+		membership_announce(&c->membership);
+		break;
 	case COORD_STOP:
 		coord_on_stop(c);
 		break;

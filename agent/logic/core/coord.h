@@ -80,6 +80,8 @@ enum coord_event_kind {
 	COORD_RESIGN,
 	/* The server shuts down: do not campaign any more. A leader goes on leading. */
 	COORD_ABSTAIN,
+	/* The value of the active key has changed: write it again, under the same lease. */
+	COORD_ANNOUNCE,
 	/* The agent ends: resign, but leave the lease and the active key to the next run. Go on
 	 * until coord_done(). */
 	COORD_STOP,

@@ -196,7 +196,10 @@ static bool membership_step_active(
 	const struct roster_key *key = membership_own_key(self);
 
 	if (membership_is_own_key(m, l, key)) {
-		attempt_unschedule(&m->registration);
+		if (m->written_value != m->value)
+			membership_register(m, now, l);
+		else
+			attempt_unschedule(&m->registration);
 		m->registered_lease = l->id;
 		lease_moved(l, now);
 		return false;
@@ -290,6 +293,11 @@ bool membership_step(struct membership *m, usec_t now, const struct roster *r, s
 	return false;
 }
 
+void membership_announce(struct membership *m)
+{
+	m->value++;
+}
+
 void membership_stop(struct membership *m, usec_t now)
 {
 	if (m->sm.state == MEMBERSHIP_STOPPED)
@@ -308,6 +316,7 @@ bool membership_next(struct membership *m, usec_t now, uint64_t id, const struct
 		!attempt_next(&m->registration, now, id, ACTION_REGISTER, l->id, ret))
 		return false;
 	m->sent_lease = l->id;
+	m->sent_value = m->value;
 	m->sent_active_rev = self->active.present ? self->active.mod_rev : 0;
 	ret->record_rev = self->mod_rev;
 	ret->active_rev = m->sent_active_rev;
@@ -339,6 +348,7 @@ bool membership_reply(struct membership *m, usec_t now, const struct reply *repl
 		return false;
 	if (reply->outcome == OUTCOME_OK) {
 		attempt_succeeded(&m->registration);
+		m->written_value = m->sent_value;
 		membership_on_registered(m, now, reply, r);
 		return true;
 	}

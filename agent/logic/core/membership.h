@@ -45,6 +45,8 @@ struct membership {
 	struct attempt registration;
 	int64_t sent_lease; /* values in the outstanding REGISTER */
 	int64_t sent_active_rev;
+	/* The values of the active key are numbered: the present one, that of the last REGISTER, and that in etcd. */
+	unsigned value, sent_value, written_value;
 	int64_t adopted_lease;	  /* saved by the run before, and used by this one; 0: none */
 	int64_t registered_lease; /* under which this run was registered; 0: never */
 	bool blocked;		  /* the active key belongs to another run or agent */
@@ -58,6 +60,8 @@ void membership_init(struct membership *m, const char *name, const char *instanc
 bool membership_may_lead(const struct membership *m);
 /* Returns true when the state changed. */
 bool membership_step(struct membership *m, usec_t now, const struct roster *r, struct lease *l);
+/* The value of the active key has changed. An active member writes it again, and stays active meanwhile. */
+void membership_announce(struct membership *m);
 /* The agent ends. The active key stays until its lease ends or the next run takes it over. */
 void membership_stop(struct membership *m, usec_t now);
 bool membership_next(struct membership *m, usec_t now, uint64_t id, const struct roster *r,

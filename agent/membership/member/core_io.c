@@ -22,6 +22,7 @@
 #include "member/txn_fence.h"
 #include "model/keys.h"
 #include "record/history.h"
+#include "record/records.h"
 #include "record/view.h"
 
 /* A read may be repeated at another endpoint, so its timeout covers several attempts. */
@@ -29,7 +30,6 @@
 
 struct core_io {
 	struct core_io_config config;
-	char *active_value;
 	char *leader_key, *active_key, *member_key, *pulse_key;
 	core_io_reply_fn *fn;
 	void *arg;
@@ -54,7 +54,6 @@ struct core_io *core_io_new(const struct core_io_config *config, core_io_reply_f
 	const char *prefix = member_prefix(config->member);
 
 	c->config = *config;
-	c->active_value = xstrdup(config->active_value);
 	c->leader_key = xasprintf("%s" KEY_LEADER, prefix);
 	c->active_key = xasprintf("%s" KEY_ACTIVE "%s", prefix, config->rt->identity->name);
 	c->member_key = xasprintf("%s" KEY_MEMBERS "%s", prefix, config->rt->identity->name);
@@ -83,7 +82,6 @@ void core_io_free(struct core_io *c)
 		return;
 	list_foreach_safe (r, tmp, &c->requests, link)
 		request_free(r);
-	free(c->active_value);
 	free(c->leader_key);
 	free(c->active_key);
 	free(c->member_key);
@@ -360,6 +358,13 @@ static void put_resign_entry(struct core_io *c, struct etcd_txn *txn, const stru
 	core_io_put_entry(c, txn, &entry);
 }
 
+static void put_active_key(const struct core_io *c, struct etcd_txn *txn, int64_t lease)
+{
+	CLEANUP(freep) char *value = active_record_encode(c->config.active);
+
+	core_io_put(txn, c->active_key, value, lease);
+}
+
 /* Makes the transaction that core/request.h describes for the action. */
 static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 {
@@ -373,7 +378,7 @@ static struct etcd_txn *core_io_build(struct core_io *c, const struct action *a)
 	case ACTION_REGISTER:
 		etcd_txn_if_mod(txn, c->member_key, ETCD_EQUAL, a->record_rev);
 		etcd_txn_if_mod(txn, c->active_key, ETCD_EQUAL, a->active_rev);
-		core_io_put(txn, c->active_key, c->active_value, a->lease);
+		put_active_key(c, txn, a->lease);
 		break;
 	case ACTION_CAMPAIGN:
 		etcd_txn_if_create(txn, c->leader_key, ETCD_EQUAL, 0);

@@ -13,6 +13,7 @@
 #include "core/request.h"
 #include "identity/runtime.h"
 
+struct active_record;
 struct core_io;
 struct etcd;
 struct history;
@@ -28,13 +29,13 @@ struct core_io_config {
 	const struct history *history; /* the previous leader, for new entries */
 	/* It has the roster, and the revision up to which the roster and the history are complete. */
 	const struct member *member;
-	const char *active_value; /* to be written to active/<name> */
-	usec_t ttl;		  /* of the lease; core/request.h derives the timeouts from it */
+	const struct active_record *active; /* for active/<name>; the owner may change it */
+	usec_t ttl; /* of the lease; core/request.h derives the timeouts from it */
 };
 
 typedef void core_io_reply_fn(const struct reply *reply, void *arg);
 
-/* Copies active_value; the objects of config must outlive the core_io. */
+/* The objects of config must outlive the core_io. */
 struct core_io *core_io_new(const struct core_io_config *config, core_io_reply_fn *fn, void *arg);
 /* Drops the requests under way without a reply. NULL is fine. */
 void core_io_free(struct core_io *core_io);

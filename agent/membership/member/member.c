@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/membership.h"
@@ -43,6 +44,7 @@ struct member {
 	bool left; /* member_leave() */
 	struct etcd *etcd;
 	struct watch_session *session;
+	struct active_record active;
 	struct core_io *core_io;
 	struct coord *coord;
 	struct cluster_identity *cluster;
@@ -391,25 +393,24 @@ static struct coord *make_coord(
 static struct core_io *make_core_io(
 	struct member *m, const struct member_config *config, const char *instance)
 {
-	struct active_record active = {
-		.since = clock_wall(), .port = config->rt->conf->member.port};
-	CLEANUP(freep) char *value = NULL;
-	struct core_io_config cc = {
+	struct active_record *active = &m->active;
+	const struct core_io_config cc = {
 		.rt = config->rt,
 		.etcd = m->etcd,
 		.state = m->state,
 		.keyring = config->keyring,
 		.history = config->history,
 		.member = m,
+		.active = active,
 		.ttl = config->rt->conf->member.ttl,
 	};
 
-	snprintf(active.address, sizeof(active.address), "%s", config->rt->address);
-	snprintf(active.version, sizeof(active.version), "%s", PACKAGE_VERSION);
-	snprintf(active.boot, sizeof(active.boot), "%s", instance);
-	identity_public(m->identity, active.public_key);
-	value = active_record_encode(&active);
-	cc.active_value = value;
+	active->since = clock_wall();
+	active->port = config->rt->conf->member.port;
+	snprintf(active->address, sizeof(active->address), "%s", config->rt->address);
+	snprintf(active->version, sizeof(active->version), "%s", PACKAGE_VERSION);
+	snprintf(active->boot, sizeof(active->boot), "%s", instance);
+	identity_public(m->identity, active->public_key);
 	return core_io_new(&cc, member_on_reply, m);
 }
 
@@ -579,6 +580,15 @@ void member_stop(struct member *m, void (*done)(void *arg), void *arg)
 void member_abstain(struct member *m)
 {
 	member_signal(m, COORD_ABSTAIN);
+}
+
+bool member_announce(struct member *m, const char *address)
+{
+	if (text_eq(m->active.address, address))
+		return false;
+	snprintf(m->active.address, sizeof(m->active.address), "%s", address);
+	member_signal(m, COORD_ANNOUNCE);
+	return true;
 }
 
 int member_resign(struct member *m, struct err *err)

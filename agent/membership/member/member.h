@@ -55,6 +55,8 @@ void member_stop(struct member *m, void (*done)(void *arg), void *arg);
 /* From now on this member does not try to become the leader. */
 void member_abstain(struct member *m);
 
+/* Tells the other members to reach this one at that address. False: they were told so before. */
+bool member_announce(struct member *m, const char *address);
 /* Uses the endpoints and keys that the identity's bundle has now. Calls under way go on; later ones open new connections,
  * with a new certificate. */
 int member_reconfigure(struct member *m, const struct conf *conf, struct err *err) MUST_CHECK;

@@ -343,6 +343,32 @@ START_TEST(a_copy_that_registers_on_the_lease_of_a_refused_agent_is_not_kept_ali
 }
 END_TEST
 
+START_TEST(a_new_address_is_written_while_the_member_stays_active)
+{
+	struct action action;
+	struct rig r;
+
+	rig_start(&r, 0);
+	rig_lead(&r, 0);
+	rig_event(&r, COORD_ANNOUNCE);
+	action = rig_take(&r, ACTION_REGISTER);
+	ck_assert_int_eq(action.active_rev, ACTIVE_REV);
+	ck_state(&r, "membership", "active");
+	/* The request that is under way has the former value. */
+	rig_event(&r, COORD_ANNOUNCE);
+	rig_answer(&r, &action, OUTCOME_OK, 31);
+	action = rig_take(&r, ACTION_REGISTER);
+	rig_answer(&r, &action, OUTCOME_UNKNOWN, 0);
+	rig_pass(&r, MS(50));
+	action = rig_take(&r, ACTION_REGISTER);
+	rig_answer(&r, &action, OUTCOME_OK, 32);
+	rig_pass(&r, MS(50));
+	ck_assert(!rig_has(&r, ACTION_REGISTER));
+	ck_state(&r, "leader", "leader");
+	rig_stop(&r);
+}
+END_TEST
+
 START_TEST(a_deleted_active_key_is_written_again)
 {
 	struct key_info gone = {.mod_rev = 30};
@@ -437,6 +463,7 @@ TCase *core_membership_case(void)
 	tcase_add_test(tc, an_agent_gives_way_to_a_copy_that_took_its_registration);
 	tcase_add_test(
 		tc, a_copy_that_registers_on_the_lease_of_a_refused_agent_is_not_kept_alive_by_it);
+	tcase_add_test(tc, a_new_address_is_written_while_the_member_stays_active);
 	tcase_add_test(tc, a_deleted_active_key_is_written_again);
 	tcase_add_loop_test(tc, a_registration_that_fails_is_tried_again, 0, ARRAY_SIZE(registers));
 	tcase_add_test(tc, a_lost_answer_to_a_registration_is_found_out_by_the_next);
