@@ -50,16 +50,15 @@
 #include "health/health.h"
 #include "identity/identity.h"
 #include "identity/install.h"
+#include "identity/own_address.h"
 #include "identity/keyring.h"
 #include "io/http.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "join/join_listener.h"
-#include "local/address_watch.h"
 #include "local/builtin_etcd.h"
 #include "local/env.h"
 #include "local/migrator.h"
-#include "local/own_address.h"
 #include "local/peering.h"
 #include "log/logsink.h"
 #include "log/notify.h"
@@ -103,7 +102,6 @@ struct agent {
 	struct founder *founder;
 	struct database *database;
 	struct renewal *renewal;
-	struct address_watch *address_watch;
 	struct signals *signals;
 	struct events *events;
 	struct hooks *hooks;
@@ -315,12 +313,6 @@ static void agent_stop_remote(struct agent *agent)
 
 #define IDLE_AFTER (10 * USEC_PER_SEC) /* less than the time between two pulses of the leader */
 
-static void agent_find_address(struct runtime *rt)
-{
-	free(rt->address);
-	rt->address = own_address_find(rt->conf, rt->identity, &rt->address_guessed);
-}
-
 /* Takes over the identity. warning may be NULL. */
 static void agent_use_identity(struct agent *agent, struct identity *id, const char *warning)
 {
@@ -333,7 +325,6 @@ static void agent_use_identity(struct agent *agent, struct identity *id, const c
 	renewal_stop(agent->renewal);
 	identity_free(agent->rt.identity);
 	agent->rt.identity = id;
-	agent_find_address(&agent->rt);
 }
 
 /* Call it after the files of a member's identity have changed, and with the member stopped. */
@@ -580,11 +571,12 @@ static int agent_restart_member(enum member_restart how, struct err *err, void *
 	int rc;
 
 	agent_stop_member(agent);
-	if (how == RESTART_ADDRESS)
-		agent_find_address(&agent->rt);
-	rc = adopt || how == RESTART_ADDRESS ? 0 : agent_reload_identity(agent, err);
-	if (rc < 0)
-		return rc;
+	if (!adopt) {
+		rc = agent_reload_identity(agent, err);
+		if (rc < 0)
+			return rc;
+		own_address_begin(&agent->rt, how == RESTART_JOINED);
+	}
 	/* a higher epoch is another etcd, to which the member would otherwise object */
 	if (how == RESTART_FOLLOW)
 		adopt = agent->rt.identity->bundle->epoch != epoch;
@@ -706,6 +698,9 @@ static int start_foundation(struct agent *agent, struct err *err)
 		return rc;
 	agent->state = TAKE(start.state);
 	agent_use_identity(agent, TAKE(start.identity), start.warning);
+	agent->rt.own = own_address_new();
+	agent->rt.address = own_address_announced(agent->rt.own);
+	own_address_begin(&agent->rt, false);
 	rc = loop_new(&agent->rt.loop, err);
 	if (rc == 0)
 		rc = worker_new(&agent->rt.worker, agent->rt.loop, err);
@@ -839,7 +834,6 @@ static int start_parts(struct agent *agent, struct err *err)
 	agent->command_env.check = agent->check;
 	agent->socket_watch =
 		socket_watch_new(agent->rt.loop, agent->api, options.path, &agent->rt.stopping);
-	agent->address_watch = address_watch_new(&agent->local_env, agent->etcd, agent->peering);
 	agent->web = web_new(&(struct web_config){
 		.rt = &agent->rt,
 		.parts = &agent->parts,
@@ -871,7 +865,6 @@ static void stop_parts(struct agent *agent)
 	agent_stop_member(agent);
 	signals_free(TAKE(agent->signals));
 	web_free(TAKE(agent->web));
-	address_watch_free(TAKE(agent->address_watch));
 	check_free(TAKE(agent->check));
 	status_free(TAKE(agent->status));
 	renewal_free(TAKE(agent->renewal));
@@ -897,7 +890,7 @@ static void stop_parts(struct agent *agent)
 		state_write_directly(agent->state);
 	loop_free(TAKE(agent->rt.loop));
 	identity_free(TAKE(agent->rt.identity));
-	free(TAKE(agent->rt.address));
+	own_address_free(TAKE(agent->rt.own));
 	state_close(TAKE(agent->state));
 }
 

@@ -26,6 +26,7 @@
 #include "etcd/usage.h"
 #include "health/health.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "identity/runtime.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -320,7 +321,7 @@ static bool cluster_is_private(const struct cluster *c)
 int cluster_open(
 	struct cluster *c, const char *address, cluster_done_fn *done, void *arg, struct err *err)
 {
-	const char *configured = host_address_configured(c->config.rt->conf);
+	const char *configured = own_address_configured(c->config.rt->conf);
 
 	if (configured)
 		address = configured;
@@ -402,9 +403,14 @@ const char *cluster_address(const struct cluster *c)
 
 const char *cluster_waits_for(const struct cluster *c)
 {
+	const struct home_choice *own = own_address_choice(c->config.rt->own);
+
 	/* it waits for the administrator, as member_trouble() says */
 	if (member_held(c->config.member))
 		return "";
+	/* The others may be fine, so neither starting them nor a rescue would help. */
+	if (*own->missing && !own->renumbered)
+		return "This server lacks its address in the collective's network";
 	/* nobody else has to be started then */
 	return *cluster_host_no_data(c->host) ? cluster_host_no_data(c->host)
 					      : cluster_silent_text(c->silent);

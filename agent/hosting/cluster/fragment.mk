@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/address_probe.c %D%/address_probe.h \
 	%D%/aside.c %D%/aside.h \
 	%D%/cluster.c %D%/cluster.h \
 	%D%/controller.c %D%/controller.h \

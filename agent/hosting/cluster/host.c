@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/address_probe.h"
 #include "cluster/aside.h"
 #include "cluster/files.h"
 #include "cluster/host_address.h"
@@ -24,6 +25,7 @@
 #include "copy/replica.h"
 #include "core/voters.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -39,6 +41,7 @@ struct cluster_host {
 	struct cluster_host_config config;
 	struct host_record *record;
 	struct host_address address;
+	struct address_probe *probe;
 	struct host_setup setup;
 	struct host_attempts attempts;
 	struct etcd_versions versions;	    /* of etcd's members */
@@ -340,17 +343,15 @@ static void cluster_host_decide_address(
 {
 	const struct cluster_host_config *c = &h->config;
 	const struct bundle *bundle = c->rt->identity->bundle;
-	const char *configured = host_address_configured(c->rt->conf);
+	const struct home_choice *own = own_address_choice(c->rt->own);
 	enum supervisor_state state = etcd->process->state;
 	CLEANUP(freep) char *owner = cluster_files_owner(bundle);
 	bool foreign = etcd->data && *etcd->files->owner && !text_eq(etcd->files->owner, owner);
-	CLEANUP(freep) char *successor = address_lasting(h->address.text, true);
+	struct own_address_evidence evidence = {0};
 	struct host_address_facts facts = {
 		.conf = c->rt->conf,
 		.identity = c->rt->identity,
 		.members = &h->members,
-		.configured = address_is_foreign(configured) ? NULL : configured,
-		.successor = successor,
 		.stored = etcd->data ? etcd->files->setup : "",
 		.failing = (state == SUPERVISOR_STARTING || state == SUPERVISOR_FAILED) &&
 			   *etcd->process->why,
@@ -367,10 +368,14 @@ static void cluster_host_decide_address(
 	/* an etcd of another epoch is no endpoint for this bundle */
 	if (!foreign && (state != SUPERVISOR_UNKNOWN || *etcd->process->why))
 		facts.running = *etcd->run ? etcd->setup : "";
-	address_list_init(&facts.own, facts.configured, (const char *const *)bundle->endpoints,
-		bundle->endpoint_count);
-	host_address_decide(&h->address, &facts);
-	address_list_done(&facts.own);
+	address_probe_evidence(h->probe, &evidence);
+	host_address_evidence(&h->address, &facts, &evidence);
+	own_address_update(c->rt, &evidence);
+	host_address_decide(&h->address, &facts, own);
+	/* Questions from another address may reach members that did not answer before. */
+	if (member_announce(c->member, c->rt->address) && !facts.quorum && c->peers)
+		peers_begin_again(c->peers);
+	address_probe_ask(h->probe, own->renumbered && own->here ? own->address : NULL);
 }
 
 /* Without quorum nobody replaces the data of this server's etcd, so the administrator has to know. */
@@ -400,13 +405,13 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	if (quorum || h->had_quorum)
 		h->quorum_at = now;
 	h->had_quorum = quorum;
-	/* a new etcd stays at the first address that it gets */
-	if (h->address.resolving && !*h->address.text)
-		return;
 	local_etcd_facts(c->local, &facts);
 	/* the leader writes the first list only after the founding */
 	current = members->n > 0 && quorum && replica_age(member_replica(c->member)) == 0;
 	cluster_host_decide_address(h, &facts, current);
+	/* the name in member.address is being resolved */
+	if (!*h->address.text)
+		return;
 	if (h->address.here && h->unreachable && c->peers)
 		peers_begin_again(c->peers);
 	h->unreachable = !h->address.here;
@@ -482,7 +487,12 @@ static void cluster_host_on_move(void *arg)
 void cluster_host_open(struct cluster_host *h, const char *reached,
 	void (*done)(int rc, const char *why, void *arg), void *arg)
 {
-	host_address_open(&h->address, h->config.rt->conf, reached);
+	struct own_address_evidence evidence = {0};
+	CLEANUP(freep) char *address = NULL;
+
+	address_probe_evidence(h->probe, &evidence);
+	address = own_address_for_joiner(h->config.rt->conf, reached, evidence.named);
+	host_address_open(&h->address, address);
 	h->moved = done;
 	h->moved_arg = arg;
 	local_etcd_wait(h->config.local, cluster_host_on_move, h);
@@ -516,8 +526,7 @@ struct cluster_host *cluster_host_new(const struct cluster_host_config *config)
 	local_etcd_facts(config->local, &facts);
 	host_address_init(&h->address,
 		facts.data && text_eq(facts.files->owner, owner) ? facts.files->setup : "");
-	host_address_resolve(
-		&h->address, config->rt->loop, config->rt->conf, config->changed, config->arg);
+	h->probe = address_probe_new(&h->config);
 	h->record = host_record_new(config);
 	h->quorum_at = loop_now(config->rt->loop);
 	/* the leader has to know which etcd is installed here */
@@ -530,7 +539,7 @@ void cluster_host_free(struct cluster_host *h)
 	if (!h)
 		return;
 	local_etcd_forget(h->config.local);
-	host_address_done(&h->address);
+	address_probe_free(h->probe);
 	host_record_free(h->record);
 	host_setup_done(&h->setup);
 	free(h);

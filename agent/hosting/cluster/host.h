@@ -34,7 +34,7 @@ void cluster_host_update(struct cluster_host *host, const struct etcd_members_re
 /* The error, with its remedy, if this server is the only voter and its data folder is empty; else "". */
 const char *cluster_host_no_data(const struct cluster_host *host);
 const struct host_address *cluster_host_address(const struct cluster_host *host);
-/* Restarts etcd as host_address_open() decides. done is called once, from the loop; -ETIMEDOUT: it does not answer yet. */
+/* Restarts etcd at own_address_for_joiner(). done is called once, from the loop; -ETIMEDOUT: it does not answer yet. */
 void cluster_host_open(struct cluster_host *host, const char *reached,
 	void (*done)(int rc, const char *why, void *arg), void *arg);
 /* That done is not called any more. */

@@ -1,111 +1,38 @@
 #include "config.h"
 #include "cluster/host_address.h"
 
-#include <arpa/inet.h>
-#include <netdb.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
-#include "io/lookup.h"
+#include "identity/own_address.h"
 
-static bool address_is_number(const char *address)
+static void address_set(char ret[ETCD_RECORD_URL_MAX], const char *address)
 {
-	struct in6_addr six;
-	struct in_addr four;
-
-	return inet_pton(AF_INET, address, &four) == 1 || inet_pton(AF_INET6, address, &six) == 1;
+	snprintf(ret, ETCD_RECORD_URL_MAX, "%s", address ? address : "");
 }
 
 static void address_of_setup(const char *setup, char ret[ETCD_RECORD_URL_MAX])
 {
 	snprintf(ret, ETCD_RECORD_URL_MAX, "%.*s", (int)strcspn(setup, " "), setup);
-	if (!address_is_number(ret))
+	if (!conf_is_ip(ret))
 		*ret = '\0';
 }
 
 void host_address_init(struct host_address *a, const char *setup)
 {
-	*a = (struct host_address){.inherited = true};
-	address_of_setup(setup, a->text);
+	*a = (struct host_address){0};
+	address_of_setup(setup, a->last);
 }
 
-static void host_address_on_resolved(const struct addrinfo *found, const char *why, void *arg)
+void host_address_open(struct host_address *a, const char *to)
 {
-	struct host_address *a = arg;
-
-	if (!found)
-		log_warning("etcd", "the name in member.address can't be resolved: %s", why);
-	a->named = found;
-	a->resolving = false;
-	a->resolved(a->arg);
-}
-
-void host_address_resolve(struct host_address *a, struct loop *loop, const struct conf *conf,
-	void (*resolved)(void *arg), void *arg)
-{
-	a->resolved = resolved;
-	a->arg = arg;
-	a->resolving = conf->member.address && !host_address_configured(conf) &&
-		       lookup_new(&a->lookup, loop, conf->member.address, conf->member.port,
-			       host_address_on_resolved, a, NULL) == 0;
-}
-
-void host_address_done(struct host_address *a)
-{
-	lookup_free(TAKE(a->lookup));
-	a->named = NULL;
-}
-
-const char *host_address_configured(const struct conf *conf)
-{
-	const char *address = conf->member.address;
-
-	return address && address_is_number(address) ? address : NULL;
-}
-
-/* Another loopback address is that of another agent on this host. */
-static bool address_is_own(const struct host_address_facts *f, const char *address)
-{
-	for (size_t i = 0; i < f->own.n; i++) {
-		if (text_eq(f->own.at[i], address))
-			return true;
-	}
-	return text_eq(address, local_etcd_private_address(f->conf)) || text_eq(address, "::1");
-}
-
-/* The first one that the name has, or else the first one. */
-static const char *address_best(const struct address_list *own, const struct addrinfo *named)
-{
-	char text[NI_MAXHOST];
-
-	for (size_t i = 0; i < own->n; i++) {
-		for (const struct addrinfo *ai = named; ai; ai = ai->ai_next) {
-			if (getnameinfo(ai->ai_addr, ai->ai_addrlen, text, sizeof(text), NULL, 0,
-				    NI_NUMERICHOST) == 0 &&
-				text_eq(text, own->at[i]))
-				return own->at[i];
-		}
-	}
-	return own->at[0];
-}
-
-void host_address_open(struct host_address *a, const struct conf *conf, const char *reached)
-{
-	const char *configured = host_address_configured(conf);
-	CLEANUP(freep) char *lasting = address_lasting(reached, false);
-	struct address_list own;
-
-	address_list_init(&own, configured ? configured : lasting, NULL, 0);
-	snprintf(a->text, sizeof(a->text), "%s", address_best(&own, a->named));
-	a->inherited = false;
-	address_list_done(&own);
+	address_set(a->last, to);
+	address_set(a->text, to);
 }
 
 static const struct etcd_record_member *address_entry(
@@ -120,11 +47,8 @@ static const struct etcd_record_member *address_entry(
 
 /* ---- the address ---- */
 
-/* True: it is a loopback address, and etcd has a member on another server, which could not reach that. */
-static bool address_is_unreachable(const struct host_address_facts *f, const char *address)
+static bool address_is_shared(const struct host_address_facts *f)
 {
-	if (!address || !local_etcd_is_loopback(address))
-		return false;
 	for (size_t i = 0; i < f->members->n; i++) {
 		const struct etcd_record_member *m = &f->members->at[i];
 
@@ -134,125 +58,85 @@ static bool address_is_unreachable(const struct host_address_facts *f, const cha
 	return false;
 }
 
-/* The route to an endpoint on loopback puts such an address first. */
-static const char *address_best_reachable(
-	const struct host_address *a, const struct host_address_facts *f)
+/* Returns where the other members know this server's etcd, or "". first: the address of the bundle's first endpoint.
+ *
+ * The list is the best source, but it may be missing, or still have the private address. The first join changes etcd's
+ * files, then the bundle, then the list, and a power failure can take the last write of the bundle and of the cache. */
+static const char *address_former(
+	const struct host_address *a, const struct host_address_facts *f, const char *first)
 {
-	struct address_list reachable = {.n = 0};
+	bool unknown = f->members->n == 0;
 
-	for (size_t i = 0; i < f->own.n; i++) {
-		if (!address_is_unreachable(f, f->own.at[i]))
-			reachable.at[reachable.n++] = f->own.at[i];
-	}
-	return address_best(reachable.n ? &reachable : &f->own, a->named);
-}
-
-/* At which others reach it, as far as they know; new. NULL: nobody knows it yet. */
-static char *address_known(
-	const struct host_address *a, const struct host_address_facts *f, const char *listed)
-{
-	CLEANUP(freep) char *first = local_etcd_url_address(f->identity->bundle->endpoints[0]);
-	bool unlisted = !listed || (f->members->n == 1 && local_etcd_is_loopback(listed));
-	/* a loopback address that nobody knows is only a sign that there was no network yet */
-	bool open = *a->text && !local_etcd_is_loopback(a->text);
-	/* etcd can't listen where the first joiner has wanted it */
-	bool undone = f->failing && first && local_etcd_is_loopback(first);
-
+	if (!unknown && !local_etcd_is_loopback(a->listed))
+		return a->listed;
+	if (*a->last && !local_etcd_is_loopback(a->last))
+		return a->last;
 	/* etcd 3.6 may list the founder at its first address again, see core/etcd_version.h. */
-	if (address_is_unreachable(f, listed))
-		return open ? xstrdup(a->text) : NULL;
-	/* a power cut can take the last write of the bundle and of the cache, but not that of etcd's files */
-	if (open && !undone && (unlisted || (a->published && f->current)))
-		return xstrdup(a->text);
-	/* the bundle has the address before the list does */
-	if (first && unlisted && (listed || (f->members->n == 0 && address_is_own(f, first))))
-		return TAKE(first);
-	return xstrdup_null(listed);
+	if (address_is_shared(f))
+		return "";
+	if (f->members->n == 1 || (unknown && text_eq(first, local_etcd_private_address(f->conf))))
+		return first;
+	return a->listed;
 }
 
-/* etcd's files do not say how their address was chosen. It may be that of a name that is not resolved yet. */
-static bool address_may_be_guessed(const struct host_address *a)
+void host_address_evidence(struct host_address *a, const struct host_address_facts *f,
+	struct own_address_evidence *ret)
 {
-	return a->guessed || (a->inherited && !a->resolving);
-}
+	const struct etcd_record_member *entry = address_entry(f->members, f->identity);
+	CLEANUP(freep) char *listed = entry ? local_etcd_url_address(entry->peer) : NULL;
+	CLEANUP(freep) char *first = local_etcd_url_address(f->identity->bundle->endpoints[0]);
 
-static const char *address_choose(struct host_address *a, const struct host_address_facts *f,
-	const char *known, const char *best)
-{
-	const char *private = local_etcd_private_address(f->conf);
-	const char *configured = host_address_configured(f->conf);
-	bool own = known && address_is_own(f, known);
-
-	if (address_is_unreachable(f, configured))
-		configured = NULL;
-	/* Until the first joiner comes a configured address has no effect, unless it is a private one itself. Nor does
-	 * etcd leave an address for one that this server lacks. */
-	if (configured && (f->configured || !own) &&
-		(!text_eq(known, private) || text_eq(configured, private)))
-		return configured;
-	if (own || !known) {
-		a->missing_since = 0;
-		if (!known)
-			return best;
-		return text_eq(known, a->text) && f->current ? f->successor : known;
-	}
-	if (!a->missing_since)
-		a->missing_since = f->now;
-	/* the list still has the former one until the leader has heard of this, also after a restart */
-	if (address_is_own(f, a->text) && !local_etcd_is_loopback(a->text))
-		return address_may_be_guessed(a) && !f->own.guessed ? best : a->text;
-	/* without any network the list has a loopback address only */
-	if (f->now - a->missing_since < HOST_ADDRESS_PATIENCE ||
-		local_etcd_is_loopback(f->own.at[0]))
-		return known;
-	return best;
+	ret->shared = address_is_shared(f);
+	/* etcd can't listen where the first joiner has wanted it, so it is private again. */
+	if (f->failing && !ret->shared && first && local_etcd_is_loopback(first))
+		*a->last = '\0';
+	address_set(a->listed, listed);
+	address_set(a->former, entry || !f->members->n ? address_former(a, f, first) : "");
+	address_of_setup(f->stored, a->stored);
+	a->private = text_eq(a->former, local_etcd_private_address(f->conf));
+	ret->private = a->private;
+	ret->former = conf_is_ip(a->former) ? a->former : NULL;
+	ret->listed = entry ? a->listed : NULL;
+	ret->stored = a->stored;
+	ret->registered = f->registered && f->current;
 }
 
 /* A server with a new address may be a copy of one that still runs, and two processes with one id could vote twice. So it
  * waits until this agent has registered and read the list, or has found no quorum for a while. Meanwhile it keeps the
- * endpoint of the original, where it learns that it is a copy. */
-static bool address_may_be_of_copy(const struct host_address *a, const struct host_address_facts *f)
+ * endpoint of the original, where it learns that it is a copy. A server that returns to its home does not wait for a
+ * quorum, which may depend on it. */
+static bool address_may_be_of_copy(
+	const struct host_address *a, const struct host_address_facts *f, bool at_home)
 {
-	char stored[ETCD_RECORD_URL_MAX], running[ETCD_RECORD_URL_MAX];
+	char running[ETCD_RECORD_URL_MAX];
 
-	address_of_setup(f->stored, stored);
 	address_of_setup(f->running ? f->running : "", running);
-	if (f->removed || (!a->moved && (!*stored || text_eq(stored, a->next))))
+	if (f->removed || (!a->moved && (!*a->stored || text_eq(a->stored, a->next))))
 		return false;
 	if (f->refused || f->starting)
 		return true;
 	if (f->quorum)
 		return !f->registered || !f->current;
-	return !text_eq(running, a->next) &&
+	return !at_home && !text_eq(running, a->next) &&
 	       (f->members->n > 1 || f->identity->bundle->member_count) &&
-	       f->now - f->quorum_at < HOST_ADDRESS_PATIENCE;
+	       f->now - f->quorum_at < HOME_TIMEOUT;
 }
 
-void host_address_decide(struct host_address *a, const struct host_address_facts *f)
+void host_address_decide(
+	struct host_address *a, const struct host_address_facts *f, const struct home_choice *own)
 {
 	const struct etcd_record_member *entry = address_entry(f->members, f->identity);
-	const char *best = address_best_reachable(a, f);
-	CLEANUP(freep) char *listed = entry ? local_etcd_url_address(entry->peer) : NULL;
-	CLEANUP(freep) char *known = address_known(a, f, listed);
-	CLEANUP(freep) char *text = xstrdup(address_choose(a, f, known, best));
 	CLEANUP(freep) char *peer = NULL;
-	bool stays;
 
-	if (!text_eq(text, a->text)) {
-		a->guessed = f->own.guessed && text_eq(text, f->own.at[0]);
-		a->inherited = false;
-	}
-	snprintf(a->text, sizeof(a->text), "%s", text);
-	a->here = text_eq(text, host_address_configured(f->conf)) || address_is_own(f, text);
-	stays = a->here || local_etcd_is_loopback(f->own.at[0]);
-	snprintf(a->next, sizeof(a->next), "%s", stays ? text : best);
+	address_set(a->text, a->private ? a->former : own->address);
+	address_set(a->next, a->private ? a->former : own->next);
+	a->here = a->private || own->here;
 	peer = local_etcd_url(a->next, f->conf->etcd.peer_port);
 	a->moved = entry && !text_eq(entry->peer, peer);
-	a->held = address_may_be_of_copy(a, f);
-	a->published = f->current && !a->held && !a->guessed;
+	a->held = address_may_be_of_copy(a, f, own->at_home);
 	*a->serving = '\0';
 	if (f->running && !a->held && !f->refused && !f->starting)
-		address_of_setup(*f->running ? f->running : text, a->serving);
+		address_of_setup(*f->running ? f->running : a->text, a->serving);
 	a->missed = f->running && *f->running && !f->quorum && !(entry && entry->learner);
 }
 

@@ -18,6 +18,7 @@
 struct silent_voter {
 	struct cluster_silent *silent;
 	char host[NAME_MAX_LEN + 1];
+	char address[ETCD_RECORD_URL_MAX];
 	struct net_connect *connect;
 	bool answers;
 };
@@ -76,6 +77,7 @@ static void silent_judge(struct cluster_silent *s)
 {
 	CLEANUP(freep) char *remedy = NULL;
 	CLEANUP(freep) char *cause = NULL;
+	const struct silent_voter *example = s->voters;
 	size_t needed = s->n / 2 + 1, there = 0;
 	struct err text = {""};
 
@@ -86,6 +88,8 @@ static void silent_judge(struct cluster_silent *s)
 				   "lasts, see journalctl -u collectived-etcd on them");
 		return;
 	}
+	while (example->answers)
+		example++;
 	remedy = silent_remedy(s, s->n - there, needed - there);
 	if (s->n == 1)
 		cause = xasprintf(
@@ -93,8 +97,10 @@ static void silent_judge(struct cluster_silent *s)
 	else
 		cause = xasprintf("Quorum needs %zu of the %zu voters", needed, s->n);
 	err_set(&text, 0,
-		"%s: start %s, or fix the network; if %s lost for good%s: collective rescue", cause,
-		remedy, s->n - there == 1 ? "it is" : "they are",
+		"%s: start %s, or fix the network (if %s runs, it may lack its address %s); if %s "
+		"lost for good%s: collective rescue",
+		cause, remedy, example->host, example->address,
+		s->n - there == 1 ? "it is" : "they are",
 		s->moved ? ", or changed address as this server did" : "");
 	silent_set_text(s, text.text);
 }
@@ -124,6 +130,7 @@ static void silent_try(struct cluster_silent *s, const struct etcd_record_member
 	*voter = (struct silent_voter){.silent = s};
 	/* a server that was deleted a moment ago has a vote until it is removed here, too */
 	snprintf(voter->host, sizeof(voter->host), "%s", *m->host ? m->host : host);
+	snprintf(voter->address, sizeof(voter->address), "%s", host);
 	s->n++;
 	/* its etcd runs at the new one */
 	voter->answers = s->moved && text_eq(m->host, s->config.name);

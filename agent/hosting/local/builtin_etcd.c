@@ -16,9 +16,9 @@
 #include "conf/conf.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "io/loop.h"
 #include "local/env.h"
-#include "local/own_address.h"
 #include "member/member.h"
 #include "peers/peers.h"
 #include "record/history.h"
@@ -522,12 +522,10 @@ static bool builtin_etcd_has_waited(struct builtin_etcd *e)
 {
 	const struct local_env *env = e->env;
 	usec_t now = loop_now(env->rt->loop);
-	bool guessed;
 
 	if (env->rt->identity->bundle->alone)
 		return true;
-	free(own_address_find(env->rt->conf, env->rt->identity, &guessed));
-	if (guessed)
+	if (!own_address_preview(env->rt).online)
 		return now - e->sm.since >= NETWORK_TIMEOUT;
 	if (!e->online_at) {
 		e->online_at = now;
@@ -635,11 +633,13 @@ static char *builtin_etcd_rescue_address(void *arg)
 {
 	const struct builtin_etcd *e = arg;
 	const struct runtime *rt = e->env->rt;
+	struct home_choice now;
 
-	return (e->resumes || text_eq(e->rescue_address, rt->conf->member.address)) &&
-			       !text_eq(e->rescue_address, local_etcd_private_address(rt->conf))
-		       ? own_address_for_etcd(rt->conf, rt->identity)
-		       : xstrdup(e->rescue_address);
+	if ((!e->resumes && !text_eq(e->rescue_address, rt->conf->member.address)) ||
+		text_eq(e->rescue_address, local_etcd_private_address(rt->conf)))
+		return xstrdup(e->rescue_address);
+	now = own_address_preview(rt);
+	return xstrdup(now.next);
 }
 
 static void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, bool resumes)

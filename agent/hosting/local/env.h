@@ -13,7 +13,6 @@ enum member_restart {
 	RESTART_RELOAD, /* load the identity again */
 	RESTART_FOLLOW, /* the same, and accept another etcd if the bundle's epoch has changed */
 	RESTART_JOINED, /* load the identity again, and accept etcd as it is now: the cache may be that of a copied disk */
-	RESTART_ADDRESS, /* keep the identity, whose files may be damaged, and find this server's address again */
 	RESTART_ADOPT, /* keep the identity, and accept etcd as it is now */
 };
 

@@ -18,12 +18,12 @@
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "identity/keyring.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "local/builtin_etcd.h"
 #include "local/env.h"
-#include "local/own_address.h"
 #include "local/peering.h"
 #include "member/member.h"
 #include "member/moving.h"
@@ -311,9 +311,8 @@ static void migrator_on_started(int rc, const char *why, void *arg)
 static int migrator_begin_own(struct migrator *m, struct err *err)
 {
 	const struct local_env *env = m->env;
-	CLEANUP(freep) char *address = own_address_for_etcd(env->rt->conf, env->rt->identity);
-	CLEANUP(freep)
-	char *url = local_etcd_url(address, env->rt->conf->etcd.client_port);
+	const struct home_choice own = own_address_preview(env->rt);
+	CLEANUP(freep) char *url = local_etcd_url(own.next, env->rt->conf->etcd.client_port);
 	int rc = next_bundle_own(
 		&m->next, env->rt->identity->bundle, url, member_prefix(env->member), err);
 

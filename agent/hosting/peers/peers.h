@@ -97,6 +97,10 @@ bool peers_have_answered(const struct peers *peers);
 /* The network has only come up now: the same again. */
 void peers_begin_again(struct peers *peers);
 
+/* What own_address_missing() has returned on that member when it last asked for a bundle. NULL: nothing, or it has not
+ * asked for minutes. The string is valid in this turn of the loop. */
+const char *peers_address_missing(const struct peers *peers, const char *member);
+
 /* A stream that another member has opened for this service. */
 int peers_accept(struct peers *peers, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err) MUST_CHECK;

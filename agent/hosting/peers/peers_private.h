@@ -5,6 +5,7 @@
 #define PEERS_PEERS_PRIVATE_H
 
 #include "base/list.h"
+#include "base/text.h"
 #include "core/prng.h"
 #include "peers/peers.h"
 
@@ -20,6 +21,15 @@
 #define PEERS_TIMEOUT	       (8 * USEC_PER_SEC)  /* for the answer to a question */
 #define PEERS_TRANSFER_TIMEOUT (60 * USEC_PER_SEC) /* without any progress of a snapshot */
 
+#define PEERS_DISPLACED_MAX 8
+
+/* A member that has said that it lacks its address. */
+struct peers_displaced {
+	char member[NAME_MAX_LEN + 1];
+	char text[TEXT_PRINTABLE_MAX];
+	usec_t until; /* 0: the entry is free */
+};
+
 struct peers {
 	struct peers_config config;
 	char *snapshots;
@@ -34,6 +44,7 @@ struct peers {
 	struct list questions; /* calls for a bundle */
 	struct list calls;     /* those of the user */
 	struct list served;
+	struct peers_displaced displaced[PEERS_DISPLACED_MAX];
 };
 
 struct peers_call {

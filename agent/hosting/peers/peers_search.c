@@ -20,6 +20,7 @@
 #include "channel/channel.h"
 #include "core/prng.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/reach.h"
@@ -97,6 +98,8 @@ static bool peers_is_asked(const struct peers *peers, const char *member)
 
 static void peers_question(struct peers *peers, const char *member, const char *address, int port)
 {
+	const struct own_address *own = peers->config.rt->own;
+	CLEANUP(freep) char *missing = own ? own_address_missing(own) : NULL;
 	struct peers_call *call;
 	json *subject;
 
@@ -109,6 +112,8 @@ static void peers_question(struct peers *peers, const char *member, const char *
 		json_set_str(subject, "address", peers->config.rt->address);
 		json_set_number(subject, "port", peers->config.port);
 	}
+	if (missing)
+		json_set_str(subject, "missing", missing);
 	call = peers_call_new(
 		peers, &peers->questions, member, address, port, subject, peers_on_bundle);
 	call->by_name = !address;

@@ -140,6 +140,7 @@ static void peers_served_on_closed(int rc UNUSED, const char *why UNUSED, void *
 /* ---- what others ask ---- */
 
 #define SERVED_MAX	64
+#define DISPLACED_FOR	(180 * USEC_PER_SEC) /* a few rounds of a member's search */
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define DISK_TIMEOUT	(PEERS_TIMEOUT / 2) /* the other half is for connecting */
 
@@ -165,6 +166,36 @@ static int peers_encode_bundle(
 	return rc;
 }
 
+/* A member that lacks its address may reach this one, although etcd does not connect them. The oldest entry gives way. */
+static void peers_note_displaced(struct peers *peers, const char *member, const json *subject)
+{
+	const char *missing = json_text(json_at(subject, "missing"));
+	struct peers_displaced *oldest = peers->displaced;
+
+	for (size_t i = 0; i < PEERS_DISPLACED_MAX; i++) {
+		if (text_eq(peers->displaced[i].member, member))
+			peers->displaced[i].until = 0;
+		if (peers->displaced[i].until < oldest->until)
+			oldest = &peers->displaced[i];
+	}
+	if (!missing)
+		return;
+	snprintf(oldest->member, sizeof(oldest->member), "%s", member);
+	text_printable(missing, strlen(missing), oldest->text);
+	oldest->until = loop_now(peers->config.rt->loop) + DISPLACED_FOR;
+}
+
+const char *peers_address_missing(const struct peers *peers, const char *member)
+{
+	for (size_t i = 0; i < PEERS_DISPLACED_MAX; i++) {
+		const struct peers_displaced *d = &peers->displaced[i];
+
+		if (text_eq(d->member, member) && d->until > loop_now(peers->config.rt->loop))
+			return d->text;
+	}
+	return NULL;
+}
+
 /* The only voter may have a new address, which this member can't read in etcd. */
 static void peers_ask_back(struct peers *peers, const json *subject)
 {
@@ -188,6 +219,7 @@ static int peers_serve_bundle(struct peers *peers, struct link_stream *stream, c
 		rc = json_i64(subject, "revision", &theirs, err);
 	if (rc < 0)
 		return rc;
+	peers_note_displaced(peers, member, subject);
 	if (epoch > own->epoch)
 		peers_ask_bundle(peers, member);
 	else if (epoch < own->epoch || theirs < mine)

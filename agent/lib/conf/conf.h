@@ -199,6 +199,8 @@ void conf_help(FILE *out);
 /* Prints the options for collective.conf(5), in mdoc(7). */
 void conf_mdoc(FILE *out);
 
+/* True: it is a numeric IPv4 or IPv6 address. */
+bool conf_is_ip(const char *text);
 /* True: only this host can reach the URL (localhost, 127.0.0.0/8, ::1). False also if it is no URL. */
 bool conf_url_is_loopback(const char *url);
 

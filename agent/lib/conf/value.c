@@ -26,7 +26,7 @@ static bool is_printable(const char *s)
 	return true;
 }
 
-static bool is_ip(const char *s)
+bool conf_is_ip(const char *s)
 {
 	struct in6_addr addr;
 
@@ -183,7 +183,7 @@ int check_address(const char *value, struct err *why)
 	struct in6_addr six;
 	struct in_addr four;
 
-	if (!is_ip(value) && !is_host_name(value))
+	if (!conf_is_ip(value) && !is_host_name(value))
 		return err_set(why, -EINVAL, "is not an address");
 	if ((inet_pton(AF_INET, value, &four) == 1 && four.s_addr == INADDR_ANY) ||
 		(inet_pton(AF_INET6, value, &six) == 1 && IN6_IS_ADDR_UNSPECIFIED(&six)))

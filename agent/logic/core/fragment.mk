@@ -7,6 +7,7 @@ agent_libagent_a_SOURCES += \
 	%D%/failover.c %D%/failover.h \
 	%D%/features.c %D%/features.h \
 	%D%/handover.c %D%/handover.h \
+	%D%/home.c %D%/home.h \
 	%D%/leader.c %D%/leader.h \
 	%D%/lease.c %D%/lease.h \
 	%D%/membership.c %D%/membership.h \

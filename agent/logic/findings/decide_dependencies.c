@@ -98,6 +98,13 @@ static void decide_port(const struct facts *f, const struct port_facts *port, en
 	detail = xasprintf("%s: %s", port->member, port->error);
 	finding = findings_add(list, id, f->name, (size_t)port->port, detail);
 	finding->peer = xstrdup(port->member);
+	if (port->unrouted) {
+		finding_set_remedy(finding,
+			"On %s, add a route to %s; or on %s, set member.address to an address that "
+			"all members reach, and restart collectived",
+			f->name, port->unrouted, port->member);
+		return;
+	}
 	if (!port->command) {
 		finding_set_remedy(finding,
 			"On %s, check that etcd is running and listening: journalctl -u "

@@ -125,6 +125,8 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 		CLEANUP(freep) char *detail = NULL;
 		struct finding *finding;
 
+		if (m->address_missing)
+			findings_add(list, FINDING_ADDRESS_MISSING, m->name, 0, m->address_missing);
 		if (m->active)
 			continue;
 		if (m->since_text)

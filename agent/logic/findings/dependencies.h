@@ -20,6 +20,7 @@ struct port_facts {
 	const char *error;
 	const char *
 		command; /* opens it in a firewall like this server's; NULL: nothing points to a firewall */
+	const char *unrouted; /* the member's address, if this server has no route to it */
 };
 
 enum { PORT_NEXT, PORT_OTHER, PORT_ETCD, PORTS };

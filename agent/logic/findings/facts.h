@@ -32,7 +32,9 @@ struct member_facts {
 	int64_t since;		/* when `active` changed, in seconds since 1970; 0: not known */
 	const char *since_text; /* of one that is offline: "09:14" */
 	size_t nodes;
-	const char *twin;	/* a later member with the same key */
+	const char *twin; /* a later member with the same key */
+	/* As in struct own_facts, if it has said so directly, because etcd can't pass it on. */
+	const char *address_missing;
 	const char *unreported; /* why its findings are not known */
 	const char *outage;	/* why it can't drive hardware */
 	bool outage_failed;	/* hardware.delay has passed */
@@ -108,6 +110,7 @@ struct own_facts {
 	const char *confluent;		    /* its version */
 	const char *listen, *pyghmi, *site; /* as in struct member_facts */
 	const char *unreached;
+	const char *address_missing; /* with the substitute, if it uses one */
 	bool behind;
 };
 

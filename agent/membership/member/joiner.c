@@ -504,7 +504,7 @@ static const char *joiner_on_connected(int fd, void *arg)
 
 	free(j->source);
 	free(j->target);
-	j->source = address_lasting(source, false);
+	j->source = address_lasting(source);
 	j->target = net_peer_address(fd);
 	if (!conf_own_etcd(conf))
 		return NULL;

@@ -21,12 +21,13 @@
 #include "health/health.h"
 #include "identity/address.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "io/clock.h"
 #include "io/loop.h"
-#include "local/own_address.h"
 #include "member/etcdconf.h"
 #include "member/member.h"
 #include "noderange/natsort.h"
+#include "peers/peers.h"
 #include "record/history.h"
 #include "record/orders.h"
 #include "status/stop_voters.h"
@@ -58,11 +59,12 @@ static bool gather_is_renumbered(const struct runtime *rt)
 const char *gather_own_address(struct gather *g)
 {
 	const struct runtime *rt = g->env->rt;
-	bool guessed;
+	struct home_choice now;
 
 	if (!gather_is_renumbered(rt))
 		return rt->address;
-	return gather_keep(g, own_address_find(rt->conf, rt->identity, &guessed));
+	now = own_address_preview(rt);
+	return gather_keep(g, xstrdup(now.next));
 }
 
 void gather_own(struct gather *g)
@@ -91,6 +93,8 @@ void gather_own(struct gather *g)
 	f->own.unreached =
 		gather_keep(g, etcd_health_unusable(health_table(g->env->parts->health)));
 	f->own.guard_error = gather_guard_error(g);
+	if (cluster)
+		f->own.address_missing = gather_keep(g, own_address_missing(rt->own));
 	if (!rt->identity->bundle->own_etcd && gather_is_renumbered(rt))
 		f->depends.lost_address = rt->address;
 }
@@ -167,6 +171,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 	};
 	if (self)
 		m->address = gather_own_address(g);
+	else if (g->env->parts->peers && (!g->facts.quorum || !r->is_active))
+		m->address_missing = peers_address_missing(g->env->parts->peers, r->name);
 	gather_since(g, r, m);
 	gather_drain(g, m);
 	if (m->active && !self && !member_can(r, FEATURE_FINDINGS))

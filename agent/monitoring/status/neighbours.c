@@ -18,6 +18,7 @@
 #include "etcd/health.h"
 #include "findings/dependencies.h"
 #include "health/health.h"
+#include "identity/address.h"
 #include "identity/runtime.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -46,6 +47,7 @@ struct target {
 	unsigned failures; /* in a row */
 	struct err error;
 	char *command;
+	char *unrouted;	     /* see struct port_facts */
 	bool refused;	     /* the server has refused the last connection to its etcd */
 	struct reach *reach; /* a plain connection that is being tested */
 	usec_t plain_until;
@@ -102,12 +104,27 @@ static usec_t target_pause(const struct target *t)
 	return PERIOD;
 }
 
+static const char *neighbours_address_of(const struct roster_member *m)
+{
+	return *m->active.value ? m->active.value : m->address;
+}
+
+static void target_find_route(struct target *t)
+{
+	const struct roster_member *m = neighbours_active(t->all, t->member);
+
+	free(TAKE(t->unrouted));
+	if (m && t->failures && address_lacks_route(neighbours_address_of(m)))
+		t->unrouted = xstrdup(neighbours_address_of(m));
+}
+
 static void target_end(struct target *t, const char *error)
 {
 	reach_free(TAKE(t->reach));
 	t->facts_at = t->asked_at;
 	t->failures = error ? t->failures + 1 : 0;
 	loop_timer_after(t->timer, target_pause(t));
+	target_find_route(t);
 	/* later errors of the same cause may differ in their words, and each text is a write to etcd */
 	if (t->failures != FAILURES_MIN)
 		return;
@@ -298,7 +315,7 @@ static int target_test(struct target *t, const struct roster_member *m, struct e
 	struct neighbours *n = t->all;
 	bool compare = t == &n->targets[PORT_NEXT] && neighbours_must_compare(n, m->name);
 	CLEANUP(freep)
-	char *address = reach_address(*m->active.value ? m->active.value : m->address, t->port);
+	char *address = reach_address(neighbours_address_of(m), t->port);
 
 	if (m->active.mod_rev > t->registered) {
 		t->registered = m->active.mod_rev;
@@ -425,8 +442,8 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 		if (i == PORT_ETCD && !neighbours_runs_etcd(n, t->member))
 			continue;
 		if (t->failures >= FAILURES_MIN && neighbours_active(n, t->member))
-			ret->ports[i] = (struct port_facts){
-				t->member, t->port, t->error.text, t->refused ? NULL : t->command};
+			ret->ports[i] = (struct port_facts){t->member, t->port, t->error.text,
+				t->refused ? NULL : t->command, t->unrouted};
 	}
 	if (next && neighbours_active(n, next) &&
 		(!neighbours_is_pair(n) || strcmp(self, next) < 0))
@@ -487,6 +504,7 @@ void neighbours_free(struct neighbours *n)
 		reach_free(n->targets[i].reach);
 		loop_timer_free(n->targets[i].timer);
 		free(n->targets[i].command);
+		free(n->targets[i].unrouted);
 	}
 	free(n);
 }

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "identity/floating.h"
@@ -35,8 +36,14 @@ struct local_address {
 	char text[INET6_ADDRSTRLEN];
 	unsigned char bytes[sizeof(struct in6_addr)];
 	struct ifaddrmsg info;
+	char interface[IF_NAMESIZE];
 	uint32_t created;
 	enum tenure tenure;
+};
+
+struct address_survey {
+	struct local_address *all;
+	size_t n;
 };
 
 static bool is_host_prefix(const struct ifaddrmsg *info)
@@ -90,13 +97,15 @@ static void local_address_parse(struct local_address *a, struct nlmsghdr *messag
 	a->tenure = tenure_of(a);
 }
 
-/* Loopback and interfaces that are down lead to no other server. */
-static bool interface_is_usable(int fd, unsigned index)
+/* Names the interface. False: it is loopback or down, and so leads to no other server. */
+static bool local_address_find_interface(struct local_address *a, int fd)
 {
-	struct ifreq request = {.ifr_ifindex = (int)index};
+	struct ifreq request = {.ifr_ifindex = (int)a->info.ifa_index};
 
-	return ioctl(fd, SIOCGIFNAME, &request) == 0 && ioctl(fd, SIOCGIFFLAGS, &request) == 0 &&
-	       (request.ifr_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP;
+	if (ioctl(fd, SIOCGIFNAME, &request) < 0 || ioctl(fd, SIOCGIFFLAGS, &request) < 0)
+		return false;
+	memcpy(a->interface, request.ifr_name, sizeof(a->interface));
+	return (request.ifr_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP;
 }
 
 static void mark_virtual(struct local_address *all, size_t n)
@@ -134,7 +143,7 @@ static size_t local_addresses(struct local_address **ret)
 			*ret = xrealloc(*ret, n + 1, sizeof(**ret));
 			local_address_parse(*ret + n, m);
 			if (*(*ret)[n].text && (*ret)[n].tenure != TENURE_UNUSABLE &&
-				interface_is_usable(fd, (*ret)[n].info.ifa_index))
+				local_address_find_interface(*ret + n, fd))
 				n++;
 		}
 	}
@@ -142,18 +151,23 @@ static size_t local_addresses(struct local_address **ret)
 	return n;
 }
 
-/* True: whoever reaches `of` can be expected to reach `a`. */
-static bool is_alternative(const struct local_address *a, const struct local_address *of)
+static bool network_contains(const struct local_address *a, const unsigned char *bytes)
 {
 	unsigned whole = a->info.ifa_prefixlen / 8, rest = a->info.ifa_prefixlen % 8;
 
+	return memcmp(a->bytes, bytes, whole) == 0 &&
+	       (!rest || (a->bytes[whole] ^ bytes[whole]) >> (8 - rest) == 0);
+}
+
+/* True: whoever reaches `of` can be expected to reach `a`. */
+static bool is_alternative(const struct local_address *a, const struct local_address *of)
+{
 	if (a->info.ifa_family != of->info.ifa_family)
 		return false;
 	/* the subnet of one interface may contain that of another */
 	if (a->info.ifa_index != of->info.ifa_index && !is_host_prefix(&of->info))
 		return false;
-	if (memcmp(a->bytes, of->bytes, whole) == 0 &&
-		(!rest || (a->bytes[whole] ^ of->bytes[whole]) >> (8 - rest) == 0))
+	if (network_contains(a, of->bytes))
 		return true;
 	/* it has no subnet, or one that is being renumbered */
 	return a->info.ifa_index == of->info.ifa_index && a->tenure < of->tenure &&
@@ -177,17 +191,11 @@ static const struct local_address *fixed_substitute(
 	return best;
 }
 
-char *address_lasting(const char *address, bool if_expiring)
+static const struct local_address *lasting_of(
+	const struct local_address *all, size_t n, const struct local_address *given)
 {
-	CLEANUP(freep) struct local_address *all = NULL;
-	size_t n = local_addresses(&all);
-	const struct local_address *given = NULL, *best;
+	const struct local_address *best = given;
 
-	for (size_t i = 0; i < n && !given; i++)
-		given = text_eq(all[i].text, address) ? &all[i] : NULL;
-	if (!given || (if_expiring && given->tenure != TENURE_EXPIRING))
-		return xstrdup(address);
-	best = given;
 	for (const struct local_address *a = all; a < all + n; a++) {
 		/* a floating address without any mark is added after the server's own */
 		bool alike = MAX(a->tenure, best->tenure) <= TENURE_RENEWED ||
@@ -197,9 +205,91 @@ char *address_lasting(const char *address, bool if_expiring)
 			(alike ? a->created < best->created : a->tenure < best->tenure))
 			best = a;
 	}
-	if (best->tenure == TENURE_VIRTUAL)
-		best = fixed_substitute(all, n, best);
-	return xstrdup(best->text);
+	return best->tenure == TENURE_VIRTUAL ? fixed_substitute(all, n, best) : best;
+}
+
+struct address_survey *address_survey_new(void)
+{
+	struct address_survey *s = xcalloc(1, sizeof(*s));
+
+	s->n = local_addresses(&s->all);
+	return s;
+}
+
+void address_survey_free(struct address_survey *s)
+{
+	if (!s)
+		return;
+	free(s->all);
+	free(s);
+}
+
+static const struct local_address *survey_find(const struct address_survey *s, const char *address)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		if (text_eq(s->all[i].text, address))
+			return &s->all[i];
+	}
+	return NULL;
+}
+
+const char *address_survey_interface(const struct address_survey *s, const char *address)
+{
+	const struct local_address *found = survey_find(s, address);
+
+	return found ? found->interface : NULL;
+}
+
+const char *address_survey_successor(const struct address_survey *s, const char *address)
+{
+	const struct local_address *given = survey_find(s, address), *best;
+
+	if (!given || given->tenure != TENURE_EXPIRING)
+		return NULL;
+	best = lasting_of(s->all, s->n, given);
+	return best == given ? NULL : best->text;
+}
+
+const char *address_survey_near(
+	const struct address_survey *s, const char *address, const char *interface)
+{
+	const int family = address && strchr(address, ':') ? AF_INET6 : AF_INET;
+	const struct local_address *in_network = NULL, *on_interface = NULL;
+	unsigned char bytes[sizeof(struct in6_addr)] = {0};
+
+	if (!address || inet_pton(family, address, bytes) != 1)
+		return NULL;
+	for (size_t i = 0; i < s->n; i++) {
+		const struct local_address *a = &s->all[i];
+
+		if (a->info.ifa_family != family || a->tenure > TENURE_RENEWED)
+			continue;
+		if (!in_network && network_contains(a, bytes))
+			in_network = a;
+		if (!on_interface && text_eq(a->interface, interface))
+			on_interface = a;
+	}
+	if (!in_network && !on_interface)
+		return NULL;
+	return lasting_of(s->all, s->n, in_network ? in_network : on_interface)->text;
+}
+
+uint64_t address_survey_digest(const struct address_survey *s)
+{
+	static const struct hash_key fixed;
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < s->n; i++)
+		sum += hash_bytes(&fixed, s->all[i].text, strlen(s->all[i].text));
+	return sum;
+}
+
+char *address_lasting(const char *address)
+{
+	CLEANUP(address_survey_freep) struct address_survey *s = address_survey_new();
+	const struct local_address *given = survey_find(s, address);
+
+	return xstrdup(given ? lasting_of(s->all, s->n, given)->text : address);
 }
 
 bool address_subnet_floats(void)
@@ -242,32 +332,52 @@ static void address_add(struct address_list *list, const char *address)
 		list->at[list->n++] = xstrdup(address);
 }
 
-/* Begins the list with the address from which the kernel would route to the endpoint: the local address of a
- * connected UDP socket. other: not if the endpoint is on this host. */
-static void add_route_to(struct address_list *list, const char *endpoint, bool other)
+/* Finds the address from which the kernel would route to a numeric host: the local address of a connected UDP socket.
+ * Returns 0, 1 if the host or that address is not usable as text, or the kernel's error. */
+static int route_source(const char *host, char ret[INET6_ADDRSTRLEN])
 {
-	struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
-	CLEANUP(freep) char *host = NULL;
-	CLEANUP(freep) char *plain = NULL;
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
 	struct addrinfo *ai = NULL;
-	char from[INET6_ADDRSTRLEN];
 	struct sockaddr_storage local;
 	socklen_t len = sizeof(local);
+	CLEANUP(closep) int fd = -1;
+	int rc;
+
+	if (getaddrinfo(host, "2379", &hints, &ai) != 0)
+		return 1;
+	fd = socket(ai->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || connect(fd, ai->ai_addr, ai->ai_addrlen) < 0 ||
+		getsockname(fd, (struct sockaddr *)&local, &len) < 0)
+		rc = -errno;
+	else
+		rc = address_text((struct sockaddr *)&local, ret) ? 0 : 1;
+	freeaddrinfo(ai);
+	return rc;
+}
+
+bool address_lacks_route(const char *address)
+{
+	char from[INET6_ADDRSTRLEN];
+
+	return route_source(address, from) < 0;
+}
+
+/* Begins the list with the source of the route to the endpoint. other: not if the endpoint is on this host. */
+static void add_route_to(struct address_list *list, const char *endpoint, bool other)
+{
+	CLEANUP(freep) char *host = NULL;
+	CLEANUP(freep) char *plain = NULL;
+	char from[INET6_ADDRSTRLEN];
 	const char *rest = strstr(endpoint, "://");
 	int port = 2379;
-	CLEANUP(closep) int fd = -1;
 
 	if (!rest)
 		return;
 	plain = xstrndup(rest + 3, strcspn(rest + 3, "/"));
-	if (text_host_port(plain, &host, &port) < 0 || getaddrinfo(host, "2379", &hints, &ai) != 0)
+	if (text_host_port(plain, &host, &port) < 0 || route_source(host, from) != 0)
 		return;
-	fd = socket(ai->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd >= 0 && connect(fd, ai->ai_addr, ai->ai_addrlen) == 0 &&
-		getsockname(fd, (struct sockaddr *)&local, &len) == 0 &&
-		address_text((struct sockaddr *)&local, from) && !(other && text_eq(from, host)))
-		list->at[list->n++] = other ? address_lasting(from, false) : xstrdup(from);
-	freeaddrinfo(ai);
+	if (!other || !text_eq(from, host))
+		list->at[list->n++] = other ? address_lasting(from) : xstrdup(from);
 }
 
 void address_list_init(struct address_list *list, const char *configured,
@@ -287,7 +397,7 @@ void address_list_init(struct address_list *list, const char *configured,
 	/* Interfaces keep their order: a bridge for containers has a permanent address, but leads to no other server. */
 	for (size_t i = 0; i < n && !list->n; i++) {
 		if (all[i].tenure < TENURE_EXPIRING)
-			list->at[list->n++] = address_lasting(all[i].text, false);
+			list->at[list->n++] = xstrdup(lasting_of(all, n, &all[i])->text);
 	}
 	for (enum tenure tenure = 0; tenure < TENURE_UNUSABLE; tenure++) {
 		for (size_t i = 0; i < n; i++) {

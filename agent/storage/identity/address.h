@@ -1,13 +1,16 @@
 /*
- * struct address_list: the addresses of this host, for the registry, certificates and invitations.
+ * What the kernel knows of this host's addresses: struct address_list has them for the registry, certificates and
+ * invitations, and struct address_survey answers the questions of identity/own_address.h.
  */
 #ifndef IDENTITY_ADDRESS_H
 #define IDENTITY_ADDRESS_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
+#include "base/macros.h"
 
 #define ADDRESS_LIST_MAX 16
 
@@ -34,12 +37,28 @@ void address_list_init(struct address_list *list, const char *configured,
 	const char *const *endpoints, size_t n_endpoints);
 void address_list_done(struct address_list *list);
 
+/* The usable addresses at one moment, without loopback. The strings that it returns belong to it, and are NULL if there
+ * is no such address, or if `address` is NULL. */
+struct address_survey *address_survey_new(void);
+void address_survey_free(struct address_survey *survey);
+DEFINE_CLEANUP(struct address_survey *, address_survey_free)
+/* The name of the interface that has the address. */
+const char *address_survey_interface(const struct address_survey *survey, const char *address);
+/* The lasting address that replaces a temporary or deprecated one. */
+const char *address_survey_successor(const struct address_survey *survey, const char *address);
+/* A lasting address of the same family whose network contains `address`, or else one on that interface. */
+const char *address_survey_near(
+	const struct address_survey *survey, const char *address, const char *interface);
+/* It is the same for the same addresses. */
+uint64_t address_survey_digest(const struct address_survey *survey);
+
 /* Returns the address of this host in the same network that can be expected to last longest, or else `address`.
- * For one of keepalived (identity/floating.h) it also considers other networks.
- * if_expiring: only a temporary or deprecated one is replaced. The caller frees it. */
-char *address_lasting(const char *address, bool if_expiring);
+ * For one of keepalived (identity/floating.h) it also considers other networks. The caller frees it. */
+char *address_lasting(const char *address);
 /* True: in some subnet, this host has no address but those that keepalived moves. */
 bool address_subnet_floats(void);
+/* True: the kernel has no route to this address. False for names. */
+bool address_lacks_route(const char *address);
 /* True: an interface has this address, also if the list is too short for it. */
 bool address_is_here(const char *address);
 /* True: no program can listen at this address here. False for NULL and for names. */

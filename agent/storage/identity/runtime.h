@@ -17,11 +17,11 @@ struct runtime {
 	const char *config_path;
 	struct err reload_error;  /* why the last reload has failed; "": it has not */
 	struct err needs_restart; /* the options that it could not change; "": none */
-	/* These are replaced while the member is stopped: a module that outlives the member must not keep them. */
+	/* It is replaced while the member is stopped: a module that outlives the member must not keep it. */
 	struct identity *identity;
-	char *address; /* of this server, as advertised to other members */
-	bool address_guessed;
-	bool stopping; /* set once, by the first SIGTERM or SIGINT */
+	struct own_address *own;
+	const char *address; /* own_address_announced(); the string changes in place */
+	bool stopping;	     /* set once, by the first SIGTERM or SIGINT */
 };
 
 #endif

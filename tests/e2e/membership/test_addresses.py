@@ -14,6 +14,7 @@ from harness.keepalived import mount_configuration
 from harness.networks import Namespaces
 from harness.own import table
 from harness.ports import free_port
+from harness.second_network import add_network
 from harness.wait import wait_until
 
 RULE = "tcp dport {13002,13003} accept' >> /etc/nftables.conf"
@@ -26,18 +27,6 @@ def own_file(server, path, text):
         f.write(text)
     server.enter = [*server.enter, "unshare", "--mount", "sh", "-c", f'mount --bind {ours} {path} && exec "$@"', "sh"]
     return ours
-
-
-def add_network(servers, *patterns):
-    """A second network between two servers, with these addresses: {} is the number of the server."""
-    first, second = (server.host for server in servers)
-    on(servers[0], "ip", "link", "add", "second", "type", "veth", "peer", "second", "netns",
-       f"/proc/{os.getpid()}/fd/{second.namespace}")
-    for server, host in zip(servers, (first, second)):
-        for pattern in patterns:
-            at_once = ["nodad"] if ":" in pattern else []
-            on(server, "ip", "address", "add", pattern.format(host.number), "dev", "second", *at_once)
-        on(server, "ip", "link", "set", "second", "up")
 
 
 def use_privacy_extensions(server, device):
@@ -201,11 +190,7 @@ def test_a_join_at_addresses_of_keepalived_leaves_the_members_at_their_fixed_one
 def test_three_servers_with_privacy_extensions_return_after_a_power_cut(new_site):
     site = new_site(network=Namespaces(), confluent=None)
     servers = mgt1, *others = [*pair(site), site.agent("mgt3", start=False)]
-    on(mgt1, "ip", "link", "add", "second", "up", "type", "bridge")
-    for server in others:
-        on(mgt1, "ip", "link", "add", server.title, "up", "master", "second", "type", "veth", "peer", "second", "netns",
-           f"/proc/{os.getpid()}/fd/{server.host.namespace}")
-        on(server, "ip", "link", "set", "second", "up")
+    add_network(servers)
     for server in servers:
         use_privacy_extensions(server, "second")
         server.start()

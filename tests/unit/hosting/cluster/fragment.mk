@@ -6,3 +6,7 @@ UNIT_TESTS += %D%/test_controller %D%/test_disk_speed %D%/test_health %D%/test_h
 	%D%/cluster_world.h
 %C%_test_revoked_SOURCES = %D%/test_revoked.c %D%/cluster_world.c %D%/cluster_world_fakes.c \
 	%D%/cluster_world.h
+%C%_test_host_SOURCES = %D%/test_host.c %D%/fake_kernel.c %D%/fake_kernel.h
+%C%_test_host_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_write
+%C%_test_host_address_SOURCES = %D%/test_host_address.c %D%/fake_kernel.c %D%/fake_kernel.h
+%C%_test_host_address_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=worker_write,--wrap=clock_boot

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/address_probe.h"
 #include "cluster/aside.h"
 #include "cluster/files.h"
 #include "cluster/host_address.h"
@@ -17,14 +19,15 @@
 #include "cluster/versions.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "identity/address.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 #include "tests/lib/test_clock.h"
+#include "tests/unit/hosting/cluster/fake_kernel.h"
 
 #define OWN 0x1f
 
@@ -39,7 +42,6 @@ static int result;			   /* of operations */
 static uint64_t lost;			   /* as the leader is told */
 static char reported[ETCD_RECORD_URL_MAX]; /* the address in this server's record */
 static char reported_run[ETCD_RECORD_RUN_MAX];
-static const char *interfaces[2];
 static struct conf *conf;
 static struct identity identity;
 static struct etcd_members_record members;
@@ -185,28 +187,27 @@ void revoked_done(struct revoked_list *l UNUSED)
 {
 }
 
-void address_list_init(struct address_list *list, const char *configured UNUSED,
-	const char *const *endpoints UNUSED, size_t n_endpoints UNUSED)
-{
-	*list = (struct address_list){.n = 0};
-	for (size_t i = 0; i < ARRAY_SIZE(interfaces) && interfaces[i]; i++)
-		list->at[list->n++] = xstrdup(interfaces[i]);
-}
-
-void address_list_done(struct address_list *list)
-{
-	while (list->n)
-		free(list->at[--list->n]);
-}
-
-char *address_lasting(const char *address, bool if_expiring UNUSED)
-{
-	return xstrdup(address);
-}
-
-bool address_is_foreign(const char *address UNUSED)
+bool member_announce(struct member *m UNUSED, const char *address UNUSED)
 {
 	return false;
+}
+
+struct address_probe *address_probe_new(const struct cluster_host_config *config UNUSED)
+{
+	return NULL;
+}
+
+void address_probe_free(struct address_probe *probe UNUSED)
+{
+}
+
+void address_probe_ask(struct address_probe *probe UNUSED, const char *address UNUSED)
+{
+}
+
+void address_probe_evidence(
+	const struct address_probe *probe UNUSED, struct own_address_evidence *ret UNUSED)
+{
 }
 
 struct host_record *host_record_new(const struct cluster_host_config *config UNUSED)
@@ -282,6 +283,14 @@ static void run_etcd(void)
 	files.made = clock_wall();
 }
 
+/* As at the start of an agent. */
+static void start_address(bool joined)
+{
+	own_address_free(rt.own);
+	rt.own = own_address_new();
+	own_address_begin(&rt, joined);
+}
+
 static void set_up(void)
 {
 	static char nothing[] = "";
@@ -297,16 +306,18 @@ static void set_up(void)
 	facts = (struct local_etcd_facts){.files = &files, .setup = "", .process = &process};
 	quorum = current = true;
 	has_left = false;
-	interfaces[0] = "10.0.0.1";
-	interfaces[1] = NULL;
+	fake_kernel_reset("10.0.0.1");
 	state = "active";
 	result = 0;
 	conf = conf_new();
+	free(conf->paths.state_dir);
+	conf->paths.state_dir = test_folder_new();
 	identity = (struct identity){.name = "mgt1", .bundle = test_bundle_new()};
 	members = (struct etcd_members_record){.cluster_id = 0xc1};
 	ck_assert_int_eq(loop_new(&loop, NULL), 0);
 	end = loop_timer_new(loop, "test", on_end, loop);
 	rt = (struct runtime){.loop = loop, .conf = conf, .identity = &identity};
+	start_address(true);
 	host = cluster_host_new(&config);
 	list(0x2f, "mgt2", "https://10.0.0.2:13003", false, true);
 }
@@ -316,6 +327,8 @@ static void tear_down(void)
 	cluster_host_free(host);
 	loop_timer_free(end);
 	loop_free(loop);
+	own_address_free(rt.own);
+	test_folder_remove(TAKE(conf->paths.state_dir));
 	conf_free(conf);
 	bundle_free(identity.bundle);
 }
@@ -351,7 +364,7 @@ START_TEST(a_copy_of_a_running_server_starts_no_etcd)
 	quorum = current = false;
 	ck_assert_str_eq(look(), "");
 	state = "starting";
-	pass(2 * HOST_ADDRESS_PATIENCE);
+	pass(2 * HOME_TIMEOUT);
 	ck_assert_str_eq(look(), "");
 	state = "registering";
 	quorum = current = true;
@@ -498,7 +511,7 @@ START_TEST(etcd_is_not_started_at_an_address_that_is_missing)
 	ck_assert(cluster_host_address(host)->moved);
 	ck_assert_str_eq(cluster_host_address(host)->text, "10.0.0.3");
 	ck_assert_str_eq(cluster_host_address(host)->next, "10.0.0.1");
-	pass(HOST_ADDRESS_PATIENCE);
+	pass(HOME_TIMEOUT);
 	ck_assert_str_eq(look(), "start");
 	ck_assert(cluster_host_address(host)->moved);
 	ck_assert_str_eq(used.address, "10.0.0.1");
@@ -659,6 +672,7 @@ static void start_agent(enum crash crash)
 			memset(&members, 0, sizeof(members));
 	}
 	cluster_host_free(host);
+	start_address(false);
 	host = cluster_host_new(&config);
 	quorum = current = false;
 	state = "starting";
@@ -668,7 +682,9 @@ static void start_agent(enum crash crash)
 static void begin_move(const struct move *move)
 {
 	CLEANUP(freep) char *owner = cluster_files_owner(identity.bundle);
+	CLEANUP(freep) char *home = file_join(conf->paths.state_dir, "home");
 
+	ck_assert_int_eq(file_remove_unsynced(home, NULL), 0);
 	memset(&world, 0, sizeof(world));
 	world.move = move;
 	members = (struct etcd_members_record){.cluster_id = 0xc1};

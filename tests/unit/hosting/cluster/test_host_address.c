@@ -1,69 +1,70 @@
+/* The address of a server and of its etcd together: cluster/host_address.h with identity/own_address.h. */
 #include "config.h"
 #include "cluster/host_address.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
-#include "identity/address.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
+#include "tests/unit/hosting/cluster/fake_kernel.h"
 
-static const char *interfaces[4]; /* addresses of this server */
-static bool no_way;		  /* to the others */
-static bool current, failing;
-static const char *running; /* the setup of etcd's process */
+static bool current, failing, resolving;
+static const char *stored;  /* the setup in etcd's files */
+static const char *running; /* that of its process */
+static const char *reached;
 static struct conf *conf;
 static struct identity identity;
+static struct runtime rt;
 static struct etcd_members_record members;
 static struct host_address address;
 static usec_t now;
 
-/* ---- the replaced list of addresses ---- */
-
-void address_list_init(struct address_list *list, const char *configured,
-	const char *const *endpoints UNUSED, size_t n_endpoints UNUSED)
+usec_t __wrap_clock_boot(void);
+usec_t __wrap_clock_boot(void)
 {
-	*list = (struct address_list){.guessed = no_way};
-	if (configured)
-		list->at[list->n++] = xstrdup(configured);
-	for (size_t i = 0; i < ARRAY_SIZE(interfaces) && interfaces[i]; i++)
-		list->at[list->n++] = xstrdup(interfaces[i]);
-	if (!list->n)
-		list->at[list->n++] = xstrdup("127.0.0.1");
-}
-
-void address_list_done(struct address_list *list)
-{
-	while (list->n)
-		free(list->at[--list->n]);
-}
-
-char *address_lasting(const char *given, bool if_expiring UNUSED)
-{
-	return xstrdup(text_eq(given, "fd00::7e") ? "fd00::1" : given);
+	return now;
 }
 
 /* ---- a server ---- */
 
+static void start_agent(const char *setup)
+{
+	own_address_free(rt.own);
+	rt.own = own_address_new();
+	rt.address = own_address_announced(rt.own);
+	own_address_begin(&rt, false);
+	stored = setup;
+	host_address_init(&address, setup);
+}
+
 static void set_up(void)
 {
 	conf = conf_new();
+	free(conf->paths.state_dir);
+	conf->paths.state_dir = test_folder_new();
 	identity = (struct identity){.name = "mgt1", .bundle = test_bundle_new()};
+	identity.bundle->own_etcd = true;
+	rt = (struct runtime){.conf = conf, .identity = &identity};
 	members = (struct etcd_members_record){.n = 0};
-	host_address_init(&address, "");
-	memset(interfaces, 0, sizeof(interfaces));
-	interfaces[0] = "10.0.0.1";
-	no_way = current = failing = false;
+	fake_kernel_reset("10.0.0.1");
+	current = failing = resolving = false;
 	running = "";
+	reached = NULL;
 	now = USEC_PER_SEC;
+	start_agent("");
 }
 
 static void tear_down(void)
 {
+	own_address_free(rt.own);
+	test_folder_remove(TAKE(conf->paths.state_dir));
 	conf_free(conf);
 	bundle_free(identity.bundle);
 }
@@ -84,25 +85,30 @@ static void list(const char *name, const char *peer)
 
 static const char *update(void)
 {
-	CLEANUP(freep) char *successor = address_lasting(address.text, true);
-	const char *configured = host_address_configured(conf);
-	struct host_address_facts facts = {.conf = conf,
+	struct own_address_evidence evidence = {.resolving = resolving, .reached = reached};
+	const struct host_address_facts facts = {.conf = conf,
 		.identity = &identity,
 		.members = &members,
-		.configured = text_eq(configured, "10.9.9.9") ? NULL : configured,
-		.successor = successor,
-		.stored = "",
+		.stored = stored,
 		.running = running,
 		.failing = failing,
 		.quorum = current,
 		.current = current,
 		.registered = current,
-		.now = now};
+		.now = now,
+		.quorum_at = now};
 
-	address_list_init(&facts.own, facts.configured, NULL, 0);
-	host_address_decide(&address, &facts);
-	address_list_done(&facts.own);
+	host_address_evidence(&address, &facts, &evidence);
+	own_address_update(&rt, &evidence);
+	host_address_decide(&address, &facts, own_address_choice(rt.own));
 	return address.text;
+}
+
+static void open_for_joiner(const char *at)
+{
+	CLEANUP(freep) char *to = own_address_for_joiner(conf, at, NULL);
+
+	host_address_open(&address, to);
 }
 
 /* The endpoints that the bundle gets, with a blank after each. */
@@ -153,14 +159,14 @@ START_TEST(an_address_that_is_missing_may_return)
 	list("mgt2", "https://10.0.0.2:13003");
 	interfaces[0] = "172.17.0.1";
 	ck_assert_str_eq(update(), "10.0.0.1");
-	now += HOST_ADDRESS_PATIENCE / 2;
+	now += HOME_TIMEOUT / 2;
 	ck_assert_str_eq(update(), "10.0.0.1");
 	interfaces[0] = "10.0.0.1";
 	ck_assert_str_eq(update(), "10.0.0.1");
 	interfaces[0] = "10.0.0.7";
-	now += HOST_ADDRESS_PATIENCE;
+	now += HOME_TIMEOUT;
 	ck_assert_str_eq(update(), "10.0.0.1");
-	now += HOST_ADDRESS_PATIENCE;
+	now += HOME_TIMEOUT;
 	ck_assert_str_eq(update(), "10.0.0.7");
 	/* the list has the former one until the leader has changed it */
 	now += USEC_PER_SEC;
@@ -177,7 +183,7 @@ START_TEST(an_address_that_leads_to_nobody_is_left_again)
 	interfaces[0] = "172.17.0.1";
 	no_way = true;
 	ck_assert_str_eq(update(), "10.0.0.1");
-	now += HOST_ADDRESS_PATIENCE;
+	now += HOME_TIMEOUT;
 	ck_assert_str_eq(update(), "172.17.0.1");
 	ck_assert_str_eq(update(), "172.17.0.1");
 	/* the network comes up, with another address, beside that of the containers */
@@ -185,7 +191,7 @@ START_TEST(an_address_that_leads_to_nobody_is_left_again)
 	interfaces[1] = "172.17.0.1";
 	no_way = false;
 	ck_assert_str_eq(update(), "10.0.0.7");
-	now += HOST_ADDRESS_PATIENCE;
+	now += HOME_TIMEOUT;
 	ck_assert_str_eq(update(), "10.0.0.7");
 }
 END_TEST
@@ -195,7 +201,7 @@ START_TEST(a_restart_does_not_confirm_an_address_that_leads_to_nobody)
 {
 	list("mgt1", "https://10.0.0.1:13003");
 	list("mgt2", "https://10.0.0.2:13003");
-	host_address_init(&address, "172.17.0.1 13002 13003 1f2e3d4c");
+	start_agent("172.17.0.1 13002 13003 1f2e3d4c");
 	interfaces[0] = "172.17.0.1";
 	no_way = true;
 	ck_assert_str_eq(update(), "172.17.0.1");
@@ -204,7 +210,7 @@ START_TEST(a_restart_does_not_confirm_an_address_that_leads_to_nobody)
 	no_way = false;
 	ck_assert_str_eq(update(), "10.0.0.7");
 
-	host_address_init(&address, "172.17.0.1 13002 13003 1f2e3d4c");
+	start_agent("172.17.0.1 13002 13003 1f2e3d4c");
 	current = true;
 	ck_assert_str_eq(update(), "10.0.0.7");
 }
@@ -214,24 +220,24 @@ START_TEST(a_restart_keeps_an_address_that_is_listed_or_may_be_named)
 {
 	interfaces[1] = "10.0.1.1";
 	list("mgt1", "https://10.0.1.1:13003");
-	host_address_init(&address, "10.0.1.1 13002 13003 1f2e3d4c");
+	start_agent("10.0.1.1 13002 13003 1f2e3d4c");
 	ck_assert_str_eq(update(), "10.0.1.1");
 
 	members.n = 0;
 	list("mgt1", "https://10.0.2.1:13003");
-	address.resolving = true;
+	resolving = true;
 	ck_assert_str_eq(update(), "10.0.1.1");
 }
 END_TEST
 
 START_TEST(before_etcd_answers_the_last_address_counts)
 {
-	host_address_init(&address, "10.0.0.1 13002 13003 1f2e3d4c");
+	start_agent("10.0.0.1 13002 13003 1f2e3d4c");
 	interfaces[0] = "10.0.0.7";
 	ck_assert_str_eq(update(), "10.0.0.1");
 	ck_assert(!address.here);
 	ck_assert_str_eq(address.next, "10.0.0.7");
-	now += HOST_ADDRESS_PATIENCE;
+	now += HOME_TIMEOUT;
 	ck_assert_str_eq(update(), "10.0.0.7");
 	ck_assert(address.here);
 	host_address_init(&address, "nonsense");
@@ -245,7 +251,7 @@ START_TEST(without_a_network_the_address_stays)
 	ck_assert_str_eq(update(), "127.0.0.1");
 	list("mgt1", "https://10.0.0.1:13003");
 	list("mgt2", "https://10.0.0.2:13003");
-	for (int i = 0; i < 3; i++, now += HOST_ADDRESS_PATIENCE) {
+	for (int i = 0; i < 3; i++, now += HOME_TIMEOUT) {
 		ck_assert_str_eq(update(), "10.0.0.1");
 		ck_assert_str_eq(address.next, "10.0.0.1");
 	}
@@ -258,6 +264,7 @@ START_TEST(a_new_server_waits_for_its_network)
 	list("mgt2", "https://10.0.0.2:13003");
 	ck_assert_str_eq(update(), "127.0.0.1");
 	interfaces[0] = "10.0.0.1";
+	current = true;
 	ck_assert_str_eq(update(), "10.0.0.1");
 	interfaces[0] = "10.0.0.3";
 	interfaces[1] = "10.0.0.1";
@@ -269,9 +276,10 @@ START_TEST(a_configured_address_counts_if_it_is_a_number)
 {
 	list("mgt1", "https://10.0.0.1:13003");
 	conf->member.address = xstrdup("mgt1.example.org");
-	ck_assert_ptr_null(host_address_configured(conf));
+	ck_assert_ptr_null(own_address_configured(conf));
 	ck_assert_str_eq(update(), "10.0.0.1");
 	free(conf->member.address);
+	interfaces[1] = "10.0.0.9";
 	conf->member.address = xstrdup("10.0.0.9");
 	ck_assert_str_eq(update(), "10.0.0.9");
 	/* several agents on one host */
@@ -299,7 +307,7 @@ START_TEST(an_address_that_expires_is_left_while_there_is_quorum)
 	current = true;
 	ck_assert_str_eq(update(), "fd00::1");
 	ck_assert_str_eq(update(), "fd00::1");
-	host_address_open(&address, conf, "fd00::7e");
+	open_for_joiner("fd00::7e");
 	ck_assert_str_eq(address.text, "fd00::1");
 }
 END_TEST
@@ -321,7 +329,7 @@ START_TEST(an_etcd_that_cannot_be_opened_is_private_again)
 {
 	set_endpoint("https://127.0.0.1:13002");
 	list("mgt1", "https://127.0.0.1:13003");
-	host_address_open(&address, conf, "10.0.0.1");
+	open_for_joiner("10.0.0.1");
 	ck_assert_str_eq(update(), "10.0.0.1");
 	failing = true;
 	ck_assert_str_eq(update(), "127.0.0.1");
@@ -335,7 +343,7 @@ START_TEST(beside_other_servers_etcd_does_not_return_to_loopback)
 	static const char *const configured[] = {NULL, "10.0.0.1", "127.0.0.1"};
 
 	/* In the second half it has been moved there already. */
-	host_address_init(&address, _i < 3 ? "10.0.0.1 13002" : "127.0.0.1 13002");
+	start_agent(_i < 3 ? "10.0.0.1 13002" : "127.0.0.1 13002");
 	conf->member.address = xstrdup_null(configured[_i % 3]);
 	interfaces[0] = "127.0.0.1";
 	interfaces[1] = "10.0.0.1";
@@ -346,6 +354,61 @@ START_TEST(beside_other_servers_etcd_does_not_return_to_loopback)
 	failing = true;
 	ck_assert_str_eq(update(), "10.0.0.1");
 	ck_assert(address.moved);
+}
+END_TEST
+
+/* The leader has listed the substitute meanwhile, and the agent was restarted there. */
+START_TEST(a_server_returns_to_its_home_without_waiting_for_a_quorum)
+{
+	list("mgt1", "https://10.0.0.1:13003");
+	list("mgt2", "https://10.0.0.2:13003");
+	interfaces[0] = "192.0.2.1";
+	ck_assert_str_eq(update(), "10.0.0.1");
+	now += HOME_TIMEOUT;
+	ck_assert_str_eq(update(), "192.0.2.1");
+	ck_assert(address.held);
+	strcpy(members.at[0].peer, "https://192.0.2.1:13003");
+	start_agent("192.0.2.1 13002 13003 1f2e3d4c");
+	current = true;
+	reached = "192.0.2.1";
+	ck_assert_str_eq(update(), "192.0.2.1");
+	ck_assert_str_eq(rt.address, "192.0.2.1");
+	current = false;
+	interfaces[1] = "10.0.0.1";
+	ck_assert_str_eq(update(), "10.0.0.1");
+	ck_assert_str_eq(rt.address, "10.0.0.1");
+	ck_assert(!address.held);
+}
+END_TEST
+
+static const struct {
+	const char *format; /* of the file, after the collective's id */
+	const char *address;
+} files[] = {
+	{" mgt1 10.0.0.1 eth0\n", "10.0.0.1"},
+	{"  mgt1 10.0.0.1\r\n", "10.0.0.1"},
+	{" mgt2 10.0.0.1 eth0\n", "192.0.2.1"},
+	{"0 mgt1 10.0.0.1 eth0\n", "192.0.2.1"},
+	{" mgt1 10.0.0 eth0\n", "192.0.2.1"},
+	{" mgt1", "192.0.2.1"},
+	{"", "192.0.2.1"},
+};
+
+START_TEST(a_stored_home_counts_if_it_is_whole_and_this_members)
+{
+	CLEANUP(freep) char *path = file_join(conf->paths.state_dir, "home");
+	CLEANUP(freep) char *line = xasprintf("%s%s", identity.bundle->id, files[_i].format);
+
+	ck_assert_int_eq(file_replace_unsynced(path, line, strlen(line), 0600, NULL), 0);
+	interfaces[0] = "192.0.2.1";
+	interfaces[1] = "10.0.0.1";
+	start_agent("");
+	ck_assert_str_eq(rt.address, files[_i].address);
+	own_address_begin(&rt, true);
+	ck_assert_str_eq(rt.address, "192.0.2.1");
+	identity.bundle->own_etcd = false;
+	start_agent("");
+	ck_assert_str_eq(rt.address, "192.0.2.1");
 }
 END_TEST
 
@@ -389,6 +452,9 @@ static Suite *suite(void)
 	tcase_add_test(t, a_published_address_does_not_follow_the_list);
 	tcase_add_test(t, an_etcd_that_cannot_be_opened_is_private_again);
 	tcase_add_loop_test(t, beside_other_servers_etcd_does_not_return_to_loopback, 0, 6);
+	tcase_add_test(t, a_server_returns_to_its_home_without_waiting_for_a_quorum);
+	tcase_add_loop_test(
+		t, a_stored_home_counts_if_it_is_whole_and_this_members, 0, ARRAY_SIZE(files));
 	tcase_add_test(t, a_member_follows_the_only_voter);
 	suite_add_tcase(s, t);
 	return s;

@@ -12,9 +12,9 @@
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
+#include "identity/own_address.h"
 #include "io/loop.h"
 #include "local/env.h"
-#include "local/own_address.h"
 #include "member/member.h"
 #include "rescue/rescue.h"
 #include "tests/lib/etcd_fake.h"
@@ -219,16 +219,14 @@ bool rescue_is_planned(const struct conf *conf UNUSED, const struct bundle *bund
 	return w.planned;
 }
 
-char *own_address_for_etcd(const struct conf *conf UNUSED, const struct identity *identity UNUSED)
+struct home_choice own_address_preview(const struct runtime *rt UNUSED)
 {
-	return xstrdup("10.0.0.1");
+	return (struct home_choice){.next = "10.0.0.1", .online = !w.offline};
 }
 
-char *own_address_find(
-	const struct conf *conf UNUSED, const struct identity *identity UNUSED, bool *ret_guessed)
+char *own_address_missing(const struct own_address *own UNUSED)
 {
-	*ret_guessed = w.offline;
-	return xstrdup("10.0.0.1");
+	return NULL;
 }
 
 bool member_has_left(const struct member *member UNUSED)

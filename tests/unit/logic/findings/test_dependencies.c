@@ -100,17 +100,21 @@ END_TEST
 START_TEST(ports)
 {
 	d->ports[PORT_NEXT] =
-		(struct port_facts){"mgt2", 13001, "no answer", "ufw allow 13001/tcp"};
+		(struct port_facts){"mgt2", 13001, "no answer", "ufw allow 13001/tcp", NULL};
 	d->ports[PORT_OTHER] = d->ports[PORT_NEXT];
 	expect_finding("member_port", "mgt1 can't reach port 13001/tcp of mgt2: no answer");
 	ck_assert(strstr(list.at[0].remedy, "; for example, on mgt2: ufw allow 13001/tcp"));
-	d->ports[PORT_OTHER] = (struct port_facts){"mgt3", 13001, "refused", ""};
+	d->ports[PORT_OTHER] = (struct port_facts){"mgt3", 13001, "refused", "", NULL};
 	expect_finding("member_port", "of mgt3: refused");
-	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "no answer", ""};
+	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "no answer", "", NULL};
 	expect_finding("etcd_port", "port 13003/tcp of etcd on mgt2");
-	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "refused", NULL};
+	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "refused", NULL, NULL};
 	expect_finding("etcd_port", "of etcd on mgt2: refused");
 	ck_assert(strstr(list.at[0].remedy, "On mgt2, check that etcd is running"));
+	d->ports[PORT_ETCD] = (struct port_facts){"mgt2", 13003, "unreachable", "ufw", "192.0.2.2"};
+	expect_finding("etcd_port", "of etcd on mgt2: unreachable");
+	ck_assert(strstr(list.at[0].remedy, "On mgt1, add a route to 192.0.2.2; or on mgt2, set"));
+	ck_assert(!strstr(list.at[0].remedy, "firewall") && !strstr(list.at[0].remedy, "ufw"));
 	d->listen_error = "in use";
 	expect_finding("listen", "no other server can connect to mgt1: in use");
 	d->socket_taken = "/run/api.sock";
