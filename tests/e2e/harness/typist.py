@@ -12,12 +12,12 @@ from .agent import COMMAND
 from .wait import wait_until
 
 NODES = 30
-VERBS = ("start", "stop", "reboot", "poweroff")
+VERBS = ("start", "stop", "restart", "reboot", "poweroff")
 # $SERVER is the folder of the server on which the command runs.
 PROGRAMS = {
     "ssh": 'SERVER=$SERVERS/$1; shift; [ -e "$SERVER/up" ] || exit 255; export SERVER; cd "$SERVER"; exec sh -c "$*"',
     "systemctl": 'echo "$*" >"$SERVER/new"; mv "$SERVER/new" "$SERVER/$1"\n'
-                 'while [ -e "$SERVER/stop" ] || [ -e "$SERVER/start" ]; do sleep 1; done',
+                 'while [ -e "$SERVER/stop" ] || [ -e "$SERVER/start" ] || [ -e "$SERVER/restart" ]; do sleep 1; done',
     "hostname": 'basename "$SERVER"',
     # a script that asks more often is more likely to ask at a bad moment
     "sleep": "exec /bin/sleep 0.2",
@@ -66,7 +66,7 @@ class Room:
 
     def act_as_systemd(self):
         for name, server in self.servers.items():
-            start, stop, reboot, poweroff = (self.folder / name / verb for verb in VERBS)
+            start, stop, restart, reboot, poweroff = (self.folder / name / verb for verb in VERBS)
             if start.exists():
                 server.start()
                 start.unlink()
@@ -75,6 +75,9 @@ class Room:
                 self.before_stop(name)
                 server.term()
                 stop.unlink()
+            if restart.exists():
+                server.restart()
+                restart.unlink()
             if reboot.exists():
                 reboot.unlink()
                 self.switch_off(name)
@@ -110,9 +113,9 @@ class Room:
         return any((self.folder / name / verb).exists()
                    for name in self.servers for verb in VERBS)
 
-    def type(self, lines):
+    def type(self, lines, actions=()):
         """A line in brackets is an action; a line without a prompt is the output of the command before it."""
-        actions = {"(switch the servers on, in any order)": self.switch_all_on}
+        actions = {"(switch the servers on, in any order)": self.switch_all_on, **dict(actions)}
         out = None
         for line in lines:
             prompt = re.fullmatch(r"\[root@(\w+)\]# (.*)", line)
