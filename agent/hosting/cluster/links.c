@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
+#include "cluster/local.h"
 #include "core/roster.h"
 #include "etcd/health.h"
 #include "health/health.h"
@@ -84,12 +85,13 @@ struct links *links_new(struct loop *loop, struct member *member, const struct c
 	for (size_t i = 0; cluster && i < cluster_members(cluster)->n; i++) {
 		const struct etcd_record_member *m = &cluster_members(cluster)->at[i];
 		const struct roster_member *host = roster_find(member_roster(member), m->host);
+		CLEANUP(freep) char *peer = local_etcd_listening_url(m->peer, m->client);
 
 		if (!*m->client || !host || !host->is_active ||
 			text_eq(m->host, member_name(member)))
 			continue;
 		if (cluster_etcd_runs(cluster))
-			links_add(l, loop, NULL, m->host, m->peer);
+			links_add(l, loop, NULL, m->host, peer);
 		if (!m->learner && (thorough || cluster_etcd_runs(cluster)))
 			links_add(
 				l, loop, thorough ? member_etcd(member) : NULL, m->host, m->client);

@@ -2,6 +2,8 @@
  * Which servers of the built-in etcd a member reaches. A server that runs etcd connects to the ports of the others; a thorough
  * test also asks each voter for its status, which takes more than one frame. For an external etcd the verdicts of a new
  * round say which servers the member can use.
+ *
+ * A voter that moves is probed where it listens, not where it is going to.
  */
 #ifndef CLUSTER_LINKS_H
 #define CLUSTER_LINKS_H

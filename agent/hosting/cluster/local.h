@@ -42,6 +42,11 @@ void local_etcd_free(struct local_etcd *local);
 char *local_etcd_url(const char *address, int port);
 /* The address in such a URL; new. NULL: it is none. */
 char *local_etcd_url_address(const char *url);
+/* Returns the URL at which a member of etcd listens for peers; the caller frees it. The leader sets `peer` before a move or
+ * after it, whereas etcd announces `client` itself at each start, so the address is taken from there. */
+char *local_etcd_listening_url(const char *peer, const char *client);
+/* True: the member listens at another address than `peer` has (core/voters.h). */
+bool local_etcd_is_misplaced(const char *peer, const char *client);
 bool local_etcd_is_loopback(const char *address);
 /* The address of the etcd of a collective that nobody has joined yet: only this server reaches it. */
 const char *local_etcd_private_address(const struct conf *conf);

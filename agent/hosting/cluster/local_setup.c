@@ -30,6 +30,25 @@ char *local_etcd_url_address(const char *url)
 	return rest && text_host_port(rest, &host, &port) == 0 ? host : NULL;
 }
 
+char *local_etcd_listening_url(const char *peer, const char *client)
+{
+	CLEANUP(freep) char *address = local_etcd_url_address(client);
+	CLEANUP(freep) char *listed = NULL;
+	const char *rest = text_after(peer, "https://");
+	int port = 0;
+
+	if (!address || !rest || text_host_port(rest, &listed, &port) < 0)
+		return xstrdup(peer);
+	return local_etcd_url(address, port);
+}
+
+bool local_etcd_is_misplaced(const char *peer, const char *client)
+{
+	CLEANUP(freep) char *listening = local_etcd_listening_url(peer, client);
+
+	return !text_eq(listening, peer);
+}
+
 bool local_etcd_is_loopback(const char *address)
 {
 	CLEANUP(freep) char *url = local_etcd_url(address, 1);
