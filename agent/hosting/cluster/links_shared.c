@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/local.h"
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/health.h"
@@ -47,6 +48,7 @@ int links_check(struct member *member, const struct etcd_health *health,
 	const struct etcd_members_record *members, const char *server, struct err *err)
 {
 	struct stopping_etcd etcd = {.n = members->n}, working;
+	uint32_t misplaced = 0;
 
 	for (size_t i = 0; i < etcd.n; i++) {
 		const char *name = members->at[i].host;
@@ -54,8 +56,11 @@ int links_check(struct member *member, const struct etcd_health *health,
 		snprintf(etcd.at[i].name, sizeof(etcd.at[i].name), "%s", name);
 		etcd.at[i].learner = members->at[i].learner;
 		etcd.at[i].stops = text_eq(name, server);
+		if (local_etcd_is_misplaced(members->at[i].peer, members->at[i].client))
+			misplaced |= 1u << i;
 	}
 	links_read(member, &etcd);
+	stopping_set_misplaced(&etcd, misplaced);
 	working = etcd;
 	for (size_t i = 0; i < etcd.n; i++) {
 		const struct server_assessment assessment =

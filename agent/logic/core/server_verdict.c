@@ -245,6 +245,8 @@ static enum stopping_state assess_promise(
 	/* The leader is about to remove a server that has no member. */
 	if (c->host == SERVER_HOST_NONE)
 		return STOPPING_UNKNOWN;
+	if (c->misplaced)
+		return STOPPING_MISPLACED;
 	return c->restarts ? STOPPING_RESTARTS : STOPPING_WORKS;
 }
 
@@ -255,6 +257,8 @@ static enum stopping_state assess_warning(
 		return STOPPING_HOLDS_STOP;
 	if (c->host == SERVER_HOST_OFFLINE && state == SERVER_DOWN)
 		return STOPPING_OFFLINE;
+	if (state == SERVER_WORKS && c->misplaced)
+		return STOPPING_MISPLACED;
 	return state == SERVER_UNKNOWN ? STOPPING_WORKS : states[state].stopping;
 }
 

@@ -98,6 +98,7 @@ struct server_circumstances {
 	bool host_is_up; /* known without etcd; for this server: its etcd runs without an error */
 	bool holds_stop; /* and it is not among those whose stop is being decided */
 	bool restarts;	 /* the leader has ordered that of its etcd */
+	bool misplaced; /* etcd lists it where it does not listen, so the others can't connect to it */
 };
 
 /* How status shows a server. */

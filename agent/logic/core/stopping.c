@@ -129,6 +129,22 @@ void stopping_set_member(struct stopping_etcd *etcd, const struct stopping_membe
 	}
 }
 
+/* Two misplaced voters can't connect to each other. But that must not hold up the restart of a third one, which is the only way
+ * out. Nor must the reports of releases up to 0.7.0, which probe a voter where it is listed. */
+void stopping_set_misplaced(struct stopping_etcd *etcd, uint32_t misplaced)
+{
+	bool one_stops = false;
+
+	for (size_t i = 0; i < etcd->n; i++)
+		one_stops |= etcd->at[i].stops && (misplaced & (1u << i));
+	for (size_t i = 0; i < etcd->n; i++) {
+		if (one_stops)
+			etcd->at[i].unreached &= ~misplaced;
+		else if (misplaced & (1u << i))
+			etcd->at[i].unreached |= misplaced & ~(1u << i);
+	}
+}
+
 bool stopping_is_cut_off(const struct stopping_etcd *etcd, const char *unreached)
 {
 	uint32_t now = voters_connected(etcd, voters_working(etcd, true), NULL);
@@ -170,6 +186,7 @@ static struct tally stopping_count(const struct stopping_etcd *etcd)
 		[STOPPING_DIVERGED] = "has diverged from the cluster",
 		[STOPPING_NO_LEADER] = "has no leader",
 		[STOPPING_RESTARTS] = "is being restarted",
+		[STOPPING_MISPLACED] = "is moving to another address",
 		[STOPPING_OFFLINE] = "is offline",
 		[STOPPING_NOT_READY] = "is not ready",
 		[STOPPING_HOLDS_STOP] = "holds a stop",

@@ -37,8 +37,9 @@ enum stopping_state {
 	STOPPING_FOREIGN,
 	STOPPING_DIVERGED,
 	STOPPING_NO_LEADER,
-	STOPPING_RESTARTS, /* the leader has ordered a restart */
-	STOPPING_OFFLINE,  /* the member on its server is */
+	STOPPING_RESTARTS,  /* the leader has ordered a restart */
+	STOPPING_MISPLACED, /* etcd lists it where it does not listen */
+	STOPPING_OFFLINE,   /* the member on its server is */
 	STOPPING_NOT_READY,
 	STOPPING_HOLDS_STOP,
 	STOPPING_UNKNOWN,
@@ -119,6 +120,8 @@ void stopping_add_name(char **names, const char *name);
 void stopping_set_unreached(struct stopping_etcd *etcd, const char *member, const char *unreached);
 /* The same; and the voter on the server of a member that is not ready ceases to count. */
 void stopping_set_member(struct stopping_etcd *etcd, const struct stopping_member *member);
+/* Corrects the broken links for the voters that do not listen where etcd lists them; bits for the indexes in `at`. */
+void stopping_set_misplaced(struct stopping_etcd *etcd, uint32_t misplaced);
 /* True: a member with these broken links reaches no voter of the present majority. */
 bool stopping_is_cut_off(const struct stopping_etcd *etcd, const char *unreached);
 /* The most voters that work, stay and all reach each other; bits for the indexes in `at`. */

@@ -180,6 +180,8 @@ void decide_tolerance(const struct facts *f, enum finding_id id, struct findings
 		detail = xasprintf("%u of the %u voters of etcd %s down",
 			etcd->voters - etcd->working, etcd->voters,
 			etcd->voters - etcd->working == 1 ? "is" : "are");
+	else if (etcd->misplaced)
+		detail = xasprintf("etcd on %s is moving to another address", etcd->misplaced);
 	else if ((int)etcd->voters <= 2 * allowed)
 		detail = xasprintf(
 			"etcd has only %u voter%s", etcd->voters, etcd->voters == 1 ? "" : "s");

@@ -95,6 +95,8 @@ struct etcd_facts {
 	unsigned wanted; /* etcd.voters */
 	/* of the voters, some work, and of some that is not known yet */
 	unsigned voters, working, unknown;
+	const char *
+		misplaced; /* a server whose voter does not listen where etcd lists it; NULL: none */
 	const char *error; /* members that do not answer, and alarms */
 	bool alarm;
 	bool fault;		      /* the error names a server that answers, but does not work */

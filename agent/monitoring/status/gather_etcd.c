@@ -133,6 +133,8 @@ static void gather_voters(struct gather *g, const struct etcd_members_record *me
 		c.learner = one->learner;
 		c.host_is_up = gather_host_is_up(g, one->host);
 		state = gather_assess(&g->facts, &seen->verdict, c).shown;
+		if (c.misplaced && !c.learner)
+			etcd->misplaced = gather_keep(g, xstrdup(one->host));
 		if (m) {
 			m->etcd_role = one->learner ? ETCD_ROLE_LEARNER : ETCD_ROLE_VOTER;
 			m->etcd_state = state;

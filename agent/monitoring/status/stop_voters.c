@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "cluster/links.h"
+#include "cluster/local.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "etcd/health.h"
@@ -58,21 +59,30 @@ static const struct roster_member *find_external_host(
 	return matches == 1 ? found : NULL;
 }
 
+/* Returns its entry in etcd/members, or NULL. An external etcd has none. */
+static const struct etcd_record_member *find_entry(
+	const struct member_parts *parts, const struct etcd_member *listed)
+{
+	const struct etcd_members_record *members =
+		parts->cluster ? cluster_members(parts->cluster) : NULL;
+
+	for (size_t i = 0; members && i < members->n; i++) {
+		if (members->at[i].id == listed->id)
+			return &members->at[i];
+	}
+	return NULL;
+}
+
 /* NULL: it is not known to run on a member's server. */
 static const struct roster_member *find_host(
 	const struct member_parts *parts, const struct etcd_member *listed)
 {
 	const struct roster *roster = member_roster(parts->member);
-	const struct etcd_members_record *members;
+	const struct etcd_record_member *entry = find_entry(parts, listed);
 
 	if (!parts->cluster)
 		return find_external_host(roster, listed);
-	members = cluster_members(parts->cluster);
-	for (size_t i = 0; i < members->n; i++) {
-		if (members->at[i].id == listed->id)
-			return roster_find(roster, members->at[i].host);
-	}
-	return NULL;
+	return entry ? roster_find(roster, entry->host) : NULL;
 }
 
 /* ---- states ---- */
@@ -81,11 +91,13 @@ struct server_circumstances stop_voters_circumstances(
 	const struct member_parts *parts, const struct etcd_seen *seen)
 {
 	const struct roster_member *host = find_host(parts, &seen->listed);
+	const struct etcd_record_member *entry = find_entry(parts, &seen->listed);
 	struct server_circumstances c = {
 		.answered_at = seen->answered_at,
 		.learner = seen->listed.learner,
 		.built_in = parts->cluster,
 		.quorum = member_quorum(parts->member),
+		.misplaced = entry && local_etcd_is_misplaced(entry->peer, entry->client),
 	};
 
 	if (!host)

@@ -230,6 +230,9 @@ static const struct {
 		STOPPING_DOWN},
 	{SERVER_WORKS, {ACTIVE, .restarts = true}, ETCD_STATE_IN_SYNC, STOPPING_RESTARTS,
 		STOPPING_WORKS},
+	{SERVER_WORKS, {ACTIVE, .misplaced = true}, ETCD_STATE_IN_SYNC, STOPPING_MISPLACED,
+		STOPPING_MISPLACED},
+	{SERVER_DOWN, {ACTIVE, .misplaced = true}, ETCD_STATE_DOWN, STOPPING_DOWN, STOPPING_DOWN},
 	{SERVER_WORKS, {ACTIVE, .holds_stop = true}, ETCD_STATE_IN_SYNC, STOPPING_HOLDS_STOP,
 		STOPPING_HOLDS_STOP},
 	/* Only a server of an external etcd needs no member. */

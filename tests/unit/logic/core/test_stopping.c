@@ -42,6 +42,8 @@ static const struct {
 	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", NOT_READY))}, .reasons = "quorum ",
 		"not ready"},
 	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", RESTARTS))}, .reasons = "quorum ", "restarted"},
+	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", MISPLACED))}, .reasons = "quorum ",
+		"(c is moving to another address)"},
 	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", UNKNOWN))}, .reasons = "quorum ", "unknown"},
 	/* the one that is down already */
 	{{.quorum = true,
@@ -269,6 +271,29 @@ START_TEST(nodes_lower_the_tolerance)
 }
 END_TEST
 
+/* a stops. The sets have a bit for each of a, b and c. */
+static const struct {
+	uint32_t misplaced, unreached_by_b;
+	bool allowed;
+} moves[] = {
+	{04, 0, true},
+	{06, 0, false},
+	{07, 0, true},
+	{05, 04, true},
+	{04, 04, false},
+	{01, 04, false},
+};
+
+START_TEST(misplaced_voters_hold_up_all_but_their_own_restart)
+{
+	struct stopping_etcd etcd = {.n = 3, .at = {STOPS("a"), {"b"}, {"c"}}};
+
+	etcd.at[1].unreached = moves[_i].unreached_by_b;
+	stopping_set_misplaced(&etcd, moves[_i].misplaced);
+	ck_assert_int_eq(stopping_check_links(&etcd, NULL) == 0, moves[_i].allowed);
+}
+END_TEST
+
 static Suite *stopping_suite(void)
 {
 	Suite *suite = suite_create("stopping");
@@ -278,6 +303,8 @@ static Suite *stopping_suite(void)
 	tcase_add_test(t, many_long_names_fit_into_the_text);
 	tcase_add_loop_test(t, the_tolerance_is_one_less_than_the_smallest_set_that_is_refused, 0,
 		ARRAY_SIZE(networks));
+	tcase_add_loop_test(
+		t, misplaced_voters_hold_up_all_but_their_own_restart, 0, ARRAY_SIZE(moves));
 	tcase_add_test(t, nodes_lower_the_tolerance);
 	suite_add_tcase(suite, t);
 	return suite;

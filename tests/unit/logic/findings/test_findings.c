@@ -363,6 +363,11 @@ START_TEST(rows_about_etcd)
 	site(3, 1);
 	expect_finding("tolerance", "degraded",
 		"the collective should survive the loss of 1 server, but etcd has only 1 voter");
+	site(3, 3);
+	facts.tolerance = (struct stopping_tolerance){0};
+	facts.etcd.misplaced = "mgt2";
+	expect_finding("tolerance", "degraded",
+		"the collective should survive the loss of 1 server, but etcd on mgt2 is moving");
 	site(5, 5);
 	lose_voter();
 	ck_assert_int_eq(verdict_tolerated(&facts), 1);
