@@ -2,13 +2,16 @@
  * sim_voters: simulates the collective's own etcd in many worlds, each from a seed: up to seven
  * servers, their agents, and a leader that follows voters_decide().
  *
- * Servers lose power, their data or their address, come back or do not, join and are deleted; agents
- * and leaders change at any moment, above all between two steps.
+ * Servers lose power or their data, come back or do not, join and are deleted. Their addresses vanish,
+ * return, change and are exchanged. Agents and leaders change at any moment, above all between two
+ * steps.
  *
  *  - No change makes etcd stop that could have been avoided, whichever server dies meanwhile.
+ *  - The leader moves one voter at a time.
  *  - Two voters are left behind within seconds.
  *  - A voter's data are never set aside, and never replaced by an empty folder.
- *  - When nothing happens any more, the table in core/voters.h is reached, and stays.
+ *  - When nothing happens any more, the table in core/voters.h is reached, and stays. Each
+ *    member is then listed where it listens, at the address that its server wants.
  */
 #include "config.h"
 
@@ -35,6 +38,9 @@ static const char *const mutations[VSIM_MUTATIONS] = {
 	[VSIM_NO_MEMORY] = "it is forgotten which learners have failed",
 	[VSIM_OLD_LIST] = "a server takes an old list for the present one",
 	[VSIM_EMPTY_START] = "an etcd that has lost its data is started without",
+	[VSIM_ALL_IN_PLACE] = "a voter counts as listening where it is listed",
+	[VSIM_MOVE_AT_ONCE] = "a voter is listed at a new address as soon as it wants that",
+	[VSIM_NO_PARKING] = "a voter keeps its URL until its own is free",
 };
 
 void vsim_fail(struct vsim *w, const char *fmt, ...)
@@ -59,7 +65,8 @@ void vsim_trace(const struct vsim *w, const char *fmt, ...)
 		return;
 	printf("%10.3f ", (double)w->now / 1e6);
 	for (size_t i = 0; i < w->list.n; i++)
-		printf("%c%s%s", 'a' + w->list.at[i].server, w->list.at[i].learner ? "?" : "",
+		printf("%c%s%s%s", 'a' + w->list.at[i].server, w->list.at[i].learner ? "?" : "",
+			vsim_is_in_place(w, &w->list.at[i]) ? "" : "~",
 			vsim_serves(w, &w->list.at[i]) ? "" : "-");
 	printf("  ");
 	va_start(ap, fmt);
@@ -153,6 +160,9 @@ static bool run(const struct runner_world *world, char violation[RUNNER_VIOLATIO
 
 	w.servers[0] =
 		(struct vsim_server){.member = true, .power = true, .agent = true, .able = true};
+	for (int i = 0; i < VSIM_SERVERS; i++)
+		w.servers[i].published = w.servers[i].address = w.servers[i].listens =
+			vsim_new_place(&w);
 	vsim_found(&w);
 	do_harm(&w);
 	if (!w.failed)

@@ -2,11 +2,14 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/sim/voters_world.h"
 
 #define LEASE VSIM_SEC(6)
+/* After this time a server replaces an address that it lacks. */
+#define MISSING VSIM_SEC(20)
 
 /* How often the leader looks without a reason. */
 static usec_t poll_after(const struct vsim *w)
@@ -21,9 +24,23 @@ bool vsim_active(const struct vsim *w, int server)
 	return s->member && ((s->power && s->agent) || w->now < s->active_until);
 }
 
-static void put_url(char url[VOTERS_URL_MAX], int server, unsigned address)
+bool vsim_wants_restart(const struct vsim_server *s)
 {
-	snprintf(url, VOTERS_URL_MAX, "https://%c%u", 'a' + server, address);
+	return s->runs && (s->upgraded || s->listens != s->address);
+}
+
+static void put_url(char url[VOTERS_URL_MAX], unsigned place)
+{
+	snprintf(url, VOTERS_URL_MAX, "https://%u:%u", place / VSIM_PLACE(1, 0),
+		place % VSIM_PLACE(1, 0));
+}
+
+static unsigned place_of(const char *url)
+{
+	char *colon;
+	unsigned long host = strtoul(url + strlen("https://"), &colon, 10);
+
+	return VSIM_PLACE(host, strtoul(colon + 1, NULL, 10));
 }
 
 void vsim_stop_etcd(struct vsim *w, int server)
@@ -80,10 +97,10 @@ static void add_host(struct vsim *w, struct look *l, int i)
 		.active = vsim_active(w, i) || w->world->mutation == VSIM_ALL_READY,
 		.able = s->able,
 		.lost = s->lost,
-		.restart = s->restart,
+		.restart = vsim_wants_restart(s),
 		.failed_at = w->lead.failed_at[i],
 	};
-	put_url(host->url, i, s->address);
+	put_url(host->url, s->published);
 	if (w->world->mutation == VSIM_LOST_AGAIN && s->lost)
 		for (size_t n = 0; n < w->list.n; n++)
 			if (w->list.at[n].server == i)
@@ -96,7 +113,7 @@ static size_t host_of(const struct vsim *w, const struct look *l, const struct v
 {
 	for (size_t i = 0; i < l->view.n_hosts; i++)
 		if (l->server_of[i] == e->server &&
-			(e->started || w->servers[e->server].address == e->address))
+			(e->started || w->servers[e->server].published == e->address))
 			return i;
 	return VOTERS_NOWHERE;
 }
@@ -123,7 +140,12 @@ static void add_member(struct vsim *w, struct look *l, const struct vsim_entry *
 	struct vsim_seen *seen = remember(w, e->id);
 	bool answers = vsim_serves(w, e) && s->opens <= w->now;
 	bool in_sync = answers && s->index >= w->index - w->index / 20;
+	bool misplaced = !vsim_is_in_place(w, e);
 
+	if (w->world->mutation == VSIM_ALL_IN_PLACE)
+		misplaced = false;
+	if (w->world->mutation == VSIM_MOVE_AT_ONCE && s->published != e->address)
+		misplaced = true;
 	if ((e->learner && w->world->mutation == VSIM_LEARNERS_LIVE) ||
 		(!e->learner && w->world->mutation == VSIM_VOTERS_LIVE))
 		answers = in_sync = true;
@@ -145,11 +167,12 @@ static void add_member(struct vsim *w, struct look *l, const struct vsim_entry *
 		.leads = e->server == w->leads && !e->learner,
 		.answers = answers,
 		.in_sync = in_sync,
+		.misplaced = answers && misplaced,
 		.answers_since = seen->answers_since,
 		.unstarted_at = seen->unstarted_at,
 		.well_at = w->world->mutation == VSIM_HASTY ? 0 : seen->well_at,
 	};
-	put_url(l->members[l->view.n_members++].url, e->server, e->address);
+	put_url(l->members[l->view.n_members++].url, e->address);
 }
 
 static void lead(struct vsim *w)
@@ -175,6 +198,8 @@ static void lead(struct vsim *w)
 	vsim_trace(w, "%c: %s", 'a' + w->lead.server, step.reason);
 	if (step.kind == VOTERS_NOTHING)
 		return;
+	if (w->world->mutation == VSIM_NO_PARKING && strstr(step.reason, "parking"))
+		return;
 	w->steps++;
 	*sent = (struct vsim_request){
 		.kind = step.kind,
@@ -189,7 +214,8 @@ static void lead(struct vsim *w)
 	} else if (step.host != VOTERS_NOWHERE) {
 		sent->server = l.server_of[step.host];
 	}
-	sent->address = w->servers[sent->server].address;
+	if (*step.url)
+		sent->address = place_of(step.url);
 }
 
 /* ---- its steps ---- */
@@ -198,9 +224,10 @@ static void restart(struct vsim *w, const struct vsim_request *r)
 {
 	struct vsim_server *s = &w->servers[r->server];
 
-	if (!s->restart || !s->agent || !s->power)
+	if (!vsim_wants_restart(s) || !s->agent || !s->power)
 		return;
 	vsim_check_change(w, r, &w->list);
+	s->ordered = true;
 	vsim_stop_etcd(w, r->server);
 	if (vsim_chance(w, 5))
 		vsim_stop_agent(w, r->server, VSIM_SEC(60));
@@ -247,7 +274,11 @@ static void start_etcd(struct vsim *w, int i, uint64_t id, bool empty)
 		s->index = 0;
 	s->data = id;
 	s->runs = true;
-	s->restart = false;
+	s->upgraded = false;
+	/* Voters that all start at new addresses need a rescue, which is not simulated. */
+	if (empty || s->ordered || (e && e->address == s->address) || vsim_may_leave(w, 1u << i))
+		s->listens = s->address;
+	s->ordered = false;
 	s->connected = w->now + vsim_between(w, VSIM_MS(200), VSIM_MS(700));
 	s->copied = s->connected +
 		    (empty ? vsim_between(w, VSIM_MS(50), VSIM_SEC(vsim_chance(w, 10) ? 20 : 2))
@@ -268,6 +299,18 @@ static void leave(struct vsim *w, int i)
 		vsim_stop_agent(w, i, VSIM_SEC(3));
 	else
 		s->noted = 0;
+}
+
+/* Without the address at which it listens, etcd is restarted at a substitute, and no leader is asked. */
+static void take_substitute(struct vsim *w, int i)
+{
+	struct vsim_server *s = &w->servers[i];
+
+	vsim_trace(w, "%c takes a substitute address", 'a' + i);
+	s->vanished_at = 0;
+	s->home = s->listens;
+	s->address = s->listens = vsim_new_place(w);
+	vsim_stop_etcd(w, i);
 }
 
 static void run_own(struct vsim *w, int i)
@@ -299,9 +342,9 @@ static void run_own(struct vsim *w, int i)
 
 		members[view.n_members] = (struct voters_member){
 			.id = e->id, .learner = e->learner, .started = e->started};
-		put_url(members[view.n_members].url, e->server, e->address);
+		put_url(members[view.n_members].url, e->address);
 	}
-	put_url(url, i, s->address);
+	put_url(url, s->address);
 	own = voters_decide_own(&view, &member);
 	if (own == VOTERS_OWN_LOST && w->world->mutation == VSIM_EMPTY_START)
 		own = VOTERS_OWN_JOIN;
@@ -349,6 +392,9 @@ static void switch_on(struct vsim *w, int i)
 	if (s->power && !s->agent && s->agent_at <= w->now) {
 		s->agent = true;
 		s->wake = w->now;
+		/* The leader has decided on its present step without this server. */
+		if (w->lead.sent.busy)
+			w->disturbed = w->now;
 	}
 }
 
@@ -358,6 +404,10 @@ void vsim_agents(struct vsim *w)
 		struct vsim_server *s = &w->servers[i];
 
 		switch_on(w, i);
+		if (s->power && s->agent && s->vanished_at && s->vanished_at + MISSING <= w->now)
+			take_substitute(w, i);
+		if (s->power && s->agent && w->leads >= 0)
+			s->published = s->address;
 		if (s->power && s->agent && s->wake <= w->now)
 			run_own(w, i);
 	}
@@ -384,6 +434,7 @@ usec_t vsim_next(const struct vsim *w)
 
 		sooner(w, &next, s->power ? s->wake : s->power_at);
 		sooner(w, &next, s->agent_at);
+		sooner(w, &next, s->vanished_at ? s->vanished_at + MISSING : 0);
 		sooner(w, &next, s->connected);
 		sooner(w, &next, s->copied);
 		sooner(w, &next, s->opens);

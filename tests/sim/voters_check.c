@@ -3,6 +3,9 @@
 
 #include "tests/sim/voters_world.h"
 
+/* Each voter may be parked, and be listed at an outdated address and then at its present one. */
+#define RELISTINGS_MAX (3 * VSIM_SERVERS)
+
 /* The leader sees a death only when it looks, and its request takes a moment. */
 static bool lived(const struct vsim *w, const struct vsim_entry *e, usec_t ago)
 {
@@ -90,6 +93,45 @@ static void check_removal(
 		vsim_fail(w, "%c was replaced too early", 'a' + e->server);
 }
 
+/* Counts the voters but `except` that serve and, as `in_place` says, do or do not listen where they are listed. */
+static size_t count_others(
+	const struct vsim *w, const struct vsim_list *list, uint64_t except, bool in_place)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		const struct vsim_entry *e = &list->at[i];
+
+		n += !e->learner && e->id != except && lived(w, e, VSIM_MS(200)) &&
+		     vsim_is_in_place(w, e) == in_place;
+	}
+	return n;
+}
+
+static void check_places(struct vsim *w, const struct vsim_request *r, const struct vsim_entry *e,
+	const struct vsim_list *before)
+{
+	bool relisted = r->kind == VOTERS_UPDATE || r->kind == VOTERS_MOVE;
+	bool interrupted = r->kind == VOTERS_RESTART || r->kind == VOTERS_REMOVE;
+	size_t misplaced = count_others(w, before, e->id, false);
+
+	w->relistings += relisted;
+	if (w->relistings > RELISTINGS_MAX)
+		vsim_fail(w, "the URL of %c is changed again and again", 'a' + e->server);
+	if (relisted && !vsim_has_quorum(w))
+		vsim_fail(w, "the new URL of %c has cost the quorum", 'a' + e->server);
+	/* The leader may not know yet of an etcd that has just started, or of an address that has just changed. */
+	if (e->learner || !vsim_is_in_place(w, e) || w->servers[e->server].steady < w->now ||
+		w->readdressed > w->now - VSIM_MS(200))
+		return;
+	if (relisted && misplaced)
+		vsim_fail(w, "%c began to move while another voter was misplaced", 'a' + e->server);
+	if (relisted && living(w, before, e->id) < vsim_voters(before) - 1)
+		vsim_fail(w, "%c began to move while another voter was down", 'a' + e->server);
+	if (interrupted && misplaced > 1 && !count_others(w, before, e->id, true))
+		vsim_fail(w, "without %c the voters do not reach each other", 'a' + e->server);
+}
+
 void vsim_check_change(struct vsim *w, const struct vsim_request *r, const struct vsim_list *before)
 {
 	struct vsim_list list = *before;
@@ -98,11 +140,12 @@ void vsim_check_change(struct vsim *w, const struct vsim_request *r, const struc
 
 	if (!e)
 		return;
+	check_places(w, r, e, before);
 	if (r->kind == VOTERS_PROMOTE)
 		check_promotion(w, e, before);
 	else if (r->kind == VOTERS_REMOVE)
 		check_removal(w, e, before);
-	else if (r->kind == VOTERS_UPDATE && e->learner)
+	else if ((r->kind == VOTERS_UPDATE || r->kind == VOTERS_MOVE) && e->learner)
 		vsim_fail(w, "etcd forgets that %c is a learner", 'a' + e->server);
 	else if (r->kind == VOTERS_RESTART && !e->learner && voters > 1 &&
 		 living(w, before, e->id) < voters - 1)
@@ -148,9 +191,10 @@ static const char *fault_of(const struct vsim *w, const struct vsim_entry *e)
 
 	return !s->member		  ? "a server that was deleted is listed"
 	       : !s->able		  ? "a server that is not able is listed"
-	       : s->restart		  ? "a restart is not done"
+	       : vsim_wants_restart(s)	  ? "a restart is not done"
 	       : s->address != e->address ? "an address is wrong"
 	       : e->learner && s->broken  ? NULL
+	       : !vsim_is_in_place(w, e)  ? "a member is not listed where it listens"
 	       : !vsim_serves(w, e)	  ? "a member does not run"
 	       : s->index != w->index	  ? "a member is behind"
 					  : NULL;

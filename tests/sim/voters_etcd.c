@@ -32,11 +32,39 @@ bool vsim_differ(const struct vsim_list *a, const struct vsim_list *b)
 	return false;
 }
 
-bool vsim_serves(const struct vsim *w, const struct vsim_entry *e)
+unsigned vsim_new_place(struct vsim *w)
+{
+	return VSIM_PLACE(++w->last_host, VSIM_PORT);
+}
+
+bool vsim_is_in_place(const struct vsim *w, const struct vsim_entry *e)
 {
 	const struct vsim_server *s = &w->servers[e->server];
 
-	return s->power && s->runs && s->data == e->id && s->connected <= w->now;
+	return s->listens == e->address && !s->vanished_at;
+}
+
+static bool is_up(const struct vsim *w, const struct vsim_entry *e)
+{
+	const struct vsim_server *s = &w->servers[e->server];
+
+	return s->power && s->runs && s->data == e->id && s->connected <= w->now && !s->vanished_at;
+}
+
+/* A misplaced member needs a voter that it can connect to, which then is the one to lead. */
+bool vsim_serves(const struct vsim *w, const struct vsim_entry *e)
+{
+	if (!is_up(w, e))
+		return false;
+	if (vsim_is_in_place(w, e) || (!e->learner && vsim_voters(&w->list) == 1))
+		return true;
+	for (size_t i = 0; i < w->list.n; i++) {
+		const struct vsim_entry *other = &w->list.at[i];
+
+		if (!other->learner && is_up(w, other) && vsim_is_in_place(w, other))
+			return true;
+	}
+	return false;
 }
 
 static size_t serving(const struct vsim *w, usec_t since)
@@ -63,7 +91,8 @@ void vsim_found(struct vsim *w)
 
 	w->last_id = 1;
 	w->index = 100;
-	w->list = (struct vsim_list){.n = 1, .at = {{.id = 1, .started = true}}};
+	w->list = (struct vsim_list){
+		.n = 1, .at = {{.id = 1, .address = s->address, .started = true}}};
 	w->written = w->list;
 	w->begun[1] = true;
 	w->leads = 0;
@@ -76,8 +105,7 @@ void vsim_found(struct vsim *w)
 static enum vsim_answer add(struct vsim *w, const struct vsim_request *r)
 {
 	for (size_t i = 0; i < w->list.n; i++)
-		if (w->list.at[i].learner ||
-			(w->list.at[i].server == r->server && w->list.at[i].address == r->address))
+		if (w->list.at[i].learner || w->list.at[i].address == r->address)
 			return VSIM_REFUSED;
 	if (serving(w, w->now - VSIM_SEC(5)) < vsim_voters(&w->list) || w->list.n == VSIM_LISTED)
 		return VSIM_REFUSED;
@@ -114,6 +142,9 @@ static enum vsim_answer drop(struct vsim *w, struct vsim_entry *e)
 
 static enum vsim_answer update(struct vsim *w, struct vsim_entry *e, unsigned address)
 {
+	for (size_t i = 0; i < w->list.n; i++)
+		if (w->list.at[i].address == address)
+			return VSIM_REFUSED;
 	e->address = address;
 	w->servers[e->server].connected = usec_max(w->servers[e->server].connected, w->now);
 	return VSIM_OK;

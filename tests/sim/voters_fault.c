@@ -1,6 +1,6 @@
 /*
  * What happens to servers. Everything is allowed but what no etcd survives: the data of so many
- * voters that the others are no majority.
+ * voters that the others are no majority, or the addresses of all voters.
  */
 #include "config.h"
 
@@ -22,6 +22,33 @@ static bool would_survive(const struct vsim *w, const struct vsim_list *list, in
 	return intact > vsim_voters(list) / 2;
 }
 
+/* A voter outside this set of bits stays where the list has it, so that the others find it. */
+static bool has_anchor(const struct vsim *w, const struct vsim_list *list, unsigned servers)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		const struct vsim_entry *e = &list->at[i];
+		const struct vsim_server *s = &w->servers[e->server];
+
+		if (e->learner || s->data != e->id || s->power_at == USEC_NEVER)
+			continue;
+		if (vsim_voters(list) == 1)
+			return true;
+		if (!(servers & (1u << e->server)) && vsim_is_in_place(w, e) && !s->ordered)
+			return true;
+	}
+	return false;
+}
+
+bool vsim_may_leave(const struct vsim *w, unsigned servers)
+{
+	if (w->late.kind)
+		servers |= 1u << w->late.server;
+	if (w->lead.sent.busy && w->lead.sent.kind != VOTERS_WRITE)
+		servers |= 1u << w->lead.sent.server;
+	return has_anchor(w, &w->list, servers) &&
+	       (!w->unwritten || has_anchor(w, &w->written, servers));
+}
+
 /* Also if the last change is undone, or the present one is made. */
 static bool can_spare(const struct vsim *w, int server)
 {
@@ -29,6 +56,8 @@ static bool can_spare(const struct vsim *w, int server)
 	struct vsim_entry *e = vsim_find(&next, w->lead.sent.id);
 
 	if (w->late.kind || (w->lead.sent.busy && w->lead.sent.kind == VOTERS_REMOVE))
+		return false;
+	if (!vsim_may_leave(w, 1u << server))
 		return false;
 	if (w->lead.sent.busy && w->lead.sent.kind == VOTERS_PROMOTE && e)
 		e->learner = false;
@@ -79,23 +108,90 @@ static void lose_data(struct vsim *w, int i)
 		s->noted = 0;
 }
 
-static bool all_addresses_are_right(const struct vsim *w)
+/* ---- addresses ---- */
+
+/* The server keeps its former address, too, so its etcd goes on there until it is restarted. */
+static void want_another_address(struct vsim *w, int i)
 {
-	for (size_t i = 0; i < w->list.n; i++)
-		if (w->list.at[i].address != w->servers[w->list.at[i].server].address)
-			return false;
-	return true;
+	struct vsim_server *s = &w->servers[i];
+
+	vsim_trace(w, "%c wants another address", 'a' + i);
+	s->home = s->address;
+	s->address = vsim_new_place(w);
 }
 
-/* Not while another one has moved: they would not find each other. */
-static void move(struct vsim *w, int i)
+static void lose_address(struct vsim *w, int i)
 {
-	if (!all_addresses_are_right(w))
+	if (w->servers[i].vanished_at || !vsim_may_leave(w, 1u << i))
 		return;
-	vsim_trace(w, "%c gets another address", 'a' + i);
-	vsim_power_off(w, i, VSIM_SEC(20));
-	w->servers[i].address++;
+	vsim_trace(w, "%c loses its address", 'a' + i);
+	w->servers[i].vanished_at = w->now;
 }
+
+static void regain_address(struct vsim *w, int i)
+{
+	struct vsim_server *s = &w->servers[i];
+
+	vsim_trace(w, "%c has its former address again", 'a' + i);
+	if (s->vanished_at) {
+		s->vanished_at = 0;
+		s->connected = w->now + VSIM_MS(200);
+	} else if (s->home) {
+		s->address = s->home;
+		s->home = 0;
+	}
+}
+
+static void boot_at(struct vsim *w, int i, unsigned place)
+{
+	struct vsim_server *s = &w->servers[i];
+
+	vsim_trace(w, "%c boots with another address", 'a' + i);
+	vsim_power_off(w, i, vsim_between(w, VSIM_SEC(5), VSIM_SEC(60)));
+	s->address = s->listens = place;
+	s->home = 0;
+	s->vanished_at = 0;
+}
+
+/* Each of n servers boots with the address of the next one. One alone gets a new address. */
+static void rotate_addresses(struct vsim *w, int first, int n)
+{
+	unsigned servers = 0, places[VSIM_SERVERS];
+
+	for (int k = 0; k < n; k++) {
+		servers |= 1u << (first + k) % VSIM_SERVERS;
+		places[k] = w->servers[(first + k) % VSIM_SERVERS].listens;
+	}
+	if (n == 1)
+		places[0] = vsim_new_place(w);
+	if (!vsim_may_leave(w, servers))
+		return;
+	for (int k = 0; k < n; k++)
+		boot_at(w, (first + k) % VSIM_SERVERS, places[(k + 1) % n]);
+}
+
+static void change_addresses(struct vsim *w, int i)
+{
+	uint64_t kind = prng_below(&w->prng, 10);
+
+	w->readdressed = w->now;
+	w->relistings = 0;
+	if (kind == 0) {
+		want_another_address(w, i);
+	} else if (kind == 1) {
+		for (int k = 0; k < VSIM_SERVERS; k++)
+			want_another_address(w, k);
+	} else if (kind < 4) {
+		lose_address(w, i);
+	} else if (kind < 6) {
+		for (int k = 0; k <= i; k++)
+			regain_address(w, k);
+	} else {
+		rotate_addresses(w, i, 1 + (int)prng_below(&w->prng, 3));
+	}
+}
+
+/* ---- the collective ---- */
 
 static int count_members(const struct vsim *w)
 {
@@ -119,6 +215,8 @@ static void enlist(struct vsim *w, int i)
 		.agent = true,
 		.able = true,
 		.address = s->address,
+		.listens = s->address,
+		.published = s->address,
 		.wake = w->now};
 }
 
@@ -149,14 +247,14 @@ static void lose_server(struct vsim *w, int i)
 static void upgrade(struct vsim *w)
 {
 	for (int i = 0; i < VSIM_SERVERS; i++)
-		w->servers[i].restart = w->servers[i].runs;
+		w->servers[i].upgraded = w->servers[i].runs;
 }
 
 void vsim_fault(struct vsim *w)
 {
 	int i = (int)prng_below(&w->prng, VSIM_SERVERS);
 	struct vsim_server *s = &w->servers[i];
-	uint64_t kind = prng_below(&w->prng, 24);
+	uint64_t kind = prng_below(&w->prng, 32);
 
 	w->faults++;
 	w->disturbed = w->now;
@@ -170,8 +268,8 @@ void vsim_fault(struct vsim *w)
 		vsim_stop_agent(w, i, vsim_between(w, VSIM_SEC(1), VSIM_SEC(100)));
 	else if (kind == 14)
 		lose_data(w, i);
-	else if (kind == 15)
-		move(w, i);
+	else if (kind == 15 || kind > 23)
+		change_addresses(w, i);
 	else if (kind == 16)
 		expel(w, i);
 	else if (kind == 17)

@@ -4,6 +4,7 @@
  * voters_etcd.c is etcd, with what was measured: changes are refused for five seconds after a
  * connection; a learner that has died is promoted all the same; a removal that got no answer may be
  * carried out later; a power failure of all servers undoes a change that no write has followed.
+ * Two members have a connection only if at least one of them listens where it is listed.
  * voters_agent.c is the collective's leader, and the agent of each server. voters_fault.c breaks
  * things, and voters_check.c looks at each step.
  */
@@ -31,13 +32,20 @@ enum vsim_mutation {
 	VSIM_VOTERS_LIVE,   /* so does a voter */
 	VSIM_ALL_READY,	    /* a server counts as ready although it is off */
 	VSIM_NO_WRITE,
-	VSIM_HASTY,	  /* a voter is replaced as soon as it is silent */
-	VSIM_LOST_AGAIN,  /* lost data are blamed on the new member, too */
-	VSIM_NO_MEMORY,	  /* learners that have failed are forgotten at once */
-	VSIM_OLD_LIST,	  /* a server takes an old list for the present one */
-	VSIM_EMPTY_START, /* an etcd that has lost its data is started again without */
+	VSIM_HASTY,	   /* a voter is replaced as soon as it is silent */
+	VSIM_LOST_AGAIN,   /* lost data are blamed on the new member, too */
+	VSIM_NO_MEMORY,	   /* learners that have failed are forgotten at once */
+	VSIM_OLD_LIST,	   /* a server takes an old list for the present one */
+	VSIM_EMPTY_START,  /* an etcd that has lost its data is started again without */
+	VSIM_ALL_IN_PLACE, /* a voter counts as listening where it is listed */
+	VSIM_MOVE_AT_ONCE, /* a voter is listed at a new address as soon as it wants that */
+	VSIM_NO_PARKING,   /* a voter keeps its URL until its own is free */
 	VSIM_MUTATIONS
 };
+
+/* A place is a host number and a port, which is all that a URL has. */
+#define VSIM_PORT	       9
+#define VSIM_PLACE(host, port) ((unsigned)(host)*100 + (unsigned)(port))
 
 /* An etcd member. */
 struct vsim_entry {
@@ -59,19 +67,25 @@ struct vsim_server {
 	usec_t agent_at;     /* when the agent starts again */
 	usec_t active_until; /* the lease of an agent that has died */
 	bool able, broken;   /* broken: a new etcd never starts there, and nobody knows */
-	bool restart;
-	unsigned address;
+	bool upgraded;	     /* its etcd runs with a former version */
+	unsigned address;    /* the place that it wants for its etcd */
+	unsigned home;	     /* the one that it has left, and may want again; 0: none */
+	usec_t vanished_at; /* since then it lacks the address at which its etcd listens; 0: it has it */
 	/* on disk */
 	uint64_t noted, data; /* ids; 0: none */
 	uint64_t index;
 	/* the process */
 	bool runs;
+	bool ordered;			 /* the leader has ordered its restart */
+	unsigned listens;		 /* where it runs, or ran last */
 	usec_t connected, copied, opens; /* instants */
 	usec_t served;			 /* when it last took part */
 	usec_t steady;			 /* the same, so long that the leader must have seen it */
 	/* the agent */
 	struct vsim_list copy, backup;
 	uint64_t lost;
+	unsigned
+		published; /* the place that the leader takes it to want; it needs quorum to tell another */
 	usec_t wake;
 };
 
@@ -111,14 +125,16 @@ struct vsim {
 	bool unwritten;
 	usec_t changed;
 	uint64_t index, last_id;
-	int leads; /* the server of etcd's leader; -1: none */
+	unsigned last_host; /* of all places so far */
+	int leads;	    /* the server of etcd's leader; -1: none */
 	usec_t election;
 	struct vsim_request late;
 	bool begun[VSIM_IDS]; /* this id has had data */
 	struct vsim_lead lead;
 	/* checks and counts */
 	bool calm;
-	usec_t disturbed, two_since;
+	usec_t disturbed, readdressed, two_since;
+	unsigned relistings; /* since the last change of an address */
 	unsigned long changes, steps, faults;
 };
 
@@ -132,6 +148,10 @@ usec_t vsim_between(struct vsim *w, usec_t least, usec_t most);
 enum vsim_answer { VSIM_OK, VSIM_REFUSED, VSIM_SILENCE };
 
 void vsim_found(struct vsim *w);
+/* Returns a place that nobody has had. */
+unsigned vsim_new_place(struct vsim *w);
+/* The member's etcd listens where it is listed, or would if it ran. */
+bool vsim_is_in_place(const struct vsim *w, const struct vsim_entry *e);
 /* The member's server takes part in the cluster. */
 bool vsim_serves(const struct vsim *w, const struct vsim_entry *e);
 bool vsim_has_quorum(const struct vsim *w);
@@ -148,6 +168,7 @@ void vsim_forget(struct vsim *w);
 /* ---- agents ---- */
 
 bool vsim_active(const struct vsim *w, int server);
+bool vsim_wants_restart(const struct vsim_server *s);
 /* Another agent of the collective leads in a moment. */
 void vsim_depose(struct vsim *w);
 void vsim_agents(struct vsim *w);
@@ -160,6 +181,8 @@ void vsim_stop_agent(struct vsim *w, int server, usec_t duration);
 /* ---- faults ---- */
 
 void vsim_power_off(struct vsim *w, int server, usec_t duration);
+/* The servers in this set of bits may take other addresses by themselves: a voter remains that they can find. */
+bool vsim_may_leave(const struct vsim *w, unsigned servers);
 void vsim_fault(struct vsim *w);
 /* A request arrives in this moment: a good one to die. */
 void vsim_strike(struct vsim *w, const struct vsim_request *request);

@@ -18,6 +18,7 @@
 #include "cluster/files.h"
 #include "cluster/hosts.h"
 #include "cluster/links.h"
+#include "cluster/local.h"
 #include "cluster/publish.h"
 #include "cluster/room.h"
 #include "conf/conf.h"
@@ -257,7 +258,7 @@ static void controller_ask(
 	const struct etcd_cluster_request request = {
 		.kind = kind,
 		.id = step->member < n ? members[step->member].listed.id : 0,
-		.url = step->host < c->hosts.n ? c->hosts.at[step->host].url : NULL,
+		.url = *step->url ? step->url : NULL,
 		.at = kind == ETCD_CLUSTER_LEADER ? controller_leader_url(c) : NULL,
 	};
 
@@ -298,6 +299,7 @@ static void controller_execute(struct cluster_controller *c, const struct voters
 		controller_ask(c, ETCD_CLUSTER_REMOVE, step);
 		break;
 	case VOTERS_UPDATE:
+	case VOTERS_MOVE:
 		controller_ask(c, ETCD_CLUSTER_UPDATE, step);
 		break;
 	case VOTERS_HAND_OVER:
@@ -307,6 +309,18 @@ static void controller_execute(struct cluster_controller *c, const struct voters
 }
 
 /* ---- deciding ---- */
+
+/* etcd does not tell at which port it listens for peers. That is the one that its server wants, unless a restart is due. */
+static bool controller_is_misplaced(
+	const struct cluster_controller *c, const struct etcd_member *m, size_t host)
+{
+	const struct voters_host *server = host == VOTERS_NOWHERE ? NULL : &c->hosts.at[host];
+
+	if (local_etcd_is_misplaced(m->peer, m->client))
+		return true;
+	return server && !server->restart && !text_eq(server->url, m->peer) &&
+	       !local_etcd_is_misplaced(server->url, m->client);
+}
 
 static void controller_fill_members(struct cluster_controller *c, struct voters_member *ret)
 {
@@ -327,6 +341,7 @@ static void controller_fill_members(struct cluster_controller *c, struct voters_
 			.unstarted_at = seen->unstarted_at,
 			.in_sync = seen->verdict.state == SERVER_WORKS,
 			.well_at = seen->well_at};
+		ret[i].misplaced = seen->answers && controller_is_misplaced(c, m, ret[i].host);
 		snprintf(ret[i].url, sizeof(ret[i].url), "%s", m->peer);
 	}
 }
@@ -394,16 +409,20 @@ static void controller_check_links(struct cluster_controller *c, struct voters_s
 {
 	struct etcd_members_record members = {0};
 	const struct etcd_seen *seen = etcd_health_members(c->config.health, &members.n);
+	bool interrupts = step->kind == VOTERS_MOVE || step->kind == VOTERS_RESTART ||
+			  step->kind == VOTERS_REMOVE;
 	struct err err = {""};
 
-	if ((step->kind != VOTERS_RESTART && step->kind != VOTERS_REMOVE) ||
-		step->host >= c->hosts.n)
+	if (!interrupts || step->host >= c->hosts.n)
 		return;
 	for (size_t i = 0; i < members.n; i++) {
 		size_t host = cluster_hosts_of(&c->hosts, &seen[i].listed);
 
 		members.at[i].id = seen[i].listed.id;
 		members.at[i].learner = seen[i].listed.learner;
+		snprintf(members.at[i].peer, sizeof(members.at[i].peer), "%s", seen[i].listed.peer);
+		snprintf(members.at[i].client, sizeof(members.at[i].client), "%s",
+			seen[i].listed.client);
 		if (host != VOTERS_NOWHERE)
 			memcpy(members.at[i].host, c->hosts.at[host].name,
 				sizeof(members.at[i].host));

@@ -10,6 +10,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/macros.h"
 #include "base/text.h"
@@ -154,12 +155,27 @@ static const struct voters_member *voters_member_of(const struct voters_picture 
 	return NULL;
 }
 
-static bool voters_is_listed(const struct voters_picture *p, const char *url)
+static const struct voters_member *voters_listed_at(const struct voters_picture *p, const char *url)
 {
 	for (size_t i = 0; i < p->view->n_members; i++)
 		if (text_eq(p->view->members[i].url, url))
-			return true;
-	return false;
+			return &p->view->members[i];
+	return NULL;
+}
+
+/* Its server wants another URL than the one in etcd's list. That also counts for a voter that is to
+ * be replaced, because it is needed until then. */
+static bool voters_has_new_url(const struct voters_picture *p, const struct voters_member *m)
+{
+	const struct voters_host *host = voters_host_of(p, m);
+
+	return host && host->lost != m->id && !text_eq(host->url, m->url);
+}
+
+/* It answers, and the others can connect to it. */
+static bool voters_is_in_place(const struct voters_member *m)
+{
+	return m->answers && !m->misplaced;
 }
 
 /* A server without an etcd member could get one now. */
@@ -168,7 +184,7 @@ static bool voters_is_ready(const struct voters_picture *p, size_t i)
 	const struct voters_host *host = &p->view->hosts[i];
 
 	return host->active && host->able && !voters_member_of(p, i) &&
-	       !voters_is_listed(p, host->url) &&
+	       !voters_listed_at(p, host->url) &&
 	       (!host->failed_at || voters_is_over(p, host->failed_at, VOTERS_RETRY));
 }
 
@@ -236,6 +252,30 @@ static const struct voters_member *voters_silent(
 			return m;
 	}
 	return NULL;
+}
+
+/* Returns the first voter that is misplaced, or NULL. */
+static const struct voters_member *voters_misplaced(const struct voters_picture *p)
+{
+	for (size_t i = 0; i < p->view->n_members; i++) {
+		const struct voters_member *m = &p->view->members[i];
+
+		if (!m->learner && m->misplaced)
+			return m;
+	}
+	return NULL;
+}
+
+/* The other voters reach each other only through this one. */
+static bool voters_is_last_in_place(const struct voters_picture *p, const struct voters_member *m)
+{
+	for (size_t i = 0; i < p->view->n_members; i++) {
+		const struct voters_member *other = &p->view->members[i];
+
+		if (other != m && !other->learner && voters_is_in_place(other))
+			return false;
+	}
+	return p->voters > 2 && voters_is_in_place(m);
 }
 
 /* ---- outcomes ---- */
@@ -333,32 +373,120 @@ static bool voters_keep_last_change(struct voters_picture *p)
 					     "the last change of voters or learners");
 }
 
+/* ---- addresses ---- */
+
+static void voters_set_url(struct voters_picture *p, const char *url)
+{
+	snprintf(p->step->url, sizeof(p->step->url), "%s", url);
+}
+
+static bool voters_list_anew(struct voters_picture *p, enum voters_kind kind, size_t i)
+{
+	const struct voters_host *host = voters_host_of(p, &p->view->members[i]);
+
+	voters_set_url(p, host->url);
+	return voters_take(p, kind, i, "%s has a new address: %s", host->name, host->url);
+}
+
+/* The others can't connect to it at its listed URL, so a change of that URL costs nothing. A silent
+ * etcd whose server asks for a restart still runs with its former address. */
+static bool voters_has_left_url(const struct voters_picture *p, const struct voters_member *m)
+{
+	return m->misplaced || (!m->answers && !voters_host_of(p, m)->restart);
+}
+
+/* What a silent voter's server wants may be outdated, so one that answers has the better claim. */
+static bool voters_is_outbid(const struct voters_picture *p, const struct voters_member *m)
+{
+	for (size_t i = 0; i < p->view->n_members && !m->answers; i++) {
+		const struct voters_member *other = &p->view->members[i];
+
+		if (other->answers && voters_has_new_url(p, other) &&
+			text_eq(voters_host_of(p, other)->url, voters_host_of(p, m)->url))
+			return true;
+	}
+	return false;
+}
+
+/* A voter that still serves at its listed URL is left to voters_restart_one(). */
 static bool voters_correct_address(struct voters_picture *p)
 {
 	for (size_t i = 0; i < p->view->n_members; i++) {
 		const struct voters_member *m = &p->view->members[i];
 		const struct voters_host *host = voters_host_of(p, m);
 
-		if (!voters_goes_on(p, m) || text_eq(host->url, m->url))
+		if (!voters_has_new_url(p, m))
 			continue;
 		/* 3.4 would list it as a voter from then on, which it is not */
 		if (m->learner)
 			return voters_take(p, VOTERS_REMOVE, i,
 				"removing the learner on %s: it has another address: %s",
 				host->name, host->url);
-		if (!voters_is_listed(p, host->url))
-			return voters_take(p, VOTERS_UPDATE, i, "%s has a new address: %s",
-				host->name, host->url);
-		voters_wait_for(p,
-			"%s has the address %s, which etcd still lists for another member",
-			host->name, host->url);
+		if (voters_has_left_url(p, m) && !voters_listed_at(p, host->url) &&
+			!voters_is_outbid(p, m))
+			return voters_list_anew(p, VOTERS_UPDATE, i);
+	}
+	return false;
+}
+
+/* Whether `holder` has to give up its listed URL, which `m` wants. If the servers of both want it, only
+ * one that answers takes it from a silent one, so that they can't take it from each other in turn. */
+static bool voters_must_yield(const struct voters_picture *p, const struct voters_member *holder,
+	const struct voters_member *m)
+{
+	if (voters_has_new_url(p, holder))
+		return !voters_is_in_place(holder);
+	return m->answers && !holder->answers;
+}
+
+/* A parked voter keeps its address, because its server may take its own from the list. It gets the
+ * lowest port that is not listed there. */
+static bool voters_park(struct voters_picture *p, size_t i, const char *successor)
+{
+	const struct voters_member *m = &p->view->members[i];
+	const char *colon = strrchr(m->url, ':');
+	int len = colon ? (int)(colon - m->url) : 0;
+	unsigned port = 0;
+
+	do
+		snprintf(p->step->url, sizeof(p->step->url), "%.*s:%u", len, m->url, ++port);
+	while (voters_listed_at(p, p->step->url));
+	return voters_take(p, VOTERS_UPDATE, i, "parking etcd on %s at %s: %s has its address",
+		voters_name_of(p, m), p->step->url, successor);
+}
+
+static bool voters_free_address(struct voters_picture *p)
+{
+	for (size_t i = 0; i < p->view->n_members; i++) {
+		const struct voters_member *m = &p->view->members[i], *holder;
+		const struct voters_host *host = voters_host_of(p, m);
+		size_t at;
+
+		holder = voters_has_new_url(p, m) ? voters_listed_at(p, host->url) : NULL;
+		if (!holder)
+			continue;
+		at = (size_t)(holder - p->view->members);
+		if (!voters_must_yield(p, holder, m))
+			voters_wait_for(p, "%s has the address %s, which etcd still lists for %s",
+				host->name, host->url, voters_name_of(p, holder));
+		else if (holder->learner)
+			return voters_take(p, VOTERS_REMOVE, at,
+				"removing the learner on %s: %s has its address",
+				voters_name_of(p, holder), host->name);
+		else
+			return voters_park(p, at, host->name);
 	}
 	return false;
 }
 
 /* ---- removing ---- */
 
-/* The voter that leadership goes to: one that stays, if possible. */
+/* Leadership goes to a voter that stays if possible, and then to one that all can reach. */
+static int voters_successor_rank(const struct voters_picture *p, const struct voters_member *m)
+{
+	return 2 * voters_goes_on(p, m) + !m->misplaced;
+}
+
 static size_t voters_successor(const struct voters_picture *p)
 {
 	size_t best = VOTERS_NOWHERE;
@@ -369,7 +497,8 @@ static size_t voters_successor(const struct voters_picture *p)
 		if (m->learner || m->leads || !m->answers || !m->in_sync)
 			continue;
 		if (best == VOTERS_NOWHERE ||
-			(voters_goes_on(p, m) && !voters_goes_on(p, &p->view->members[best])))
+			voters_successor_rank(p, m) >
+				voters_successor_rank(p, &p->view->members[best]))
 			best = i;
 	}
 	return best;
@@ -393,6 +522,10 @@ static bool voters_remove_voter(struct voters_picture *p, size_t i, const char *
 {
 	const struct voters_member *m = &p->view->members[i];
 
+	if (voters_is_last_in_place(p, m))
+		return voters_wait_for(p,
+			"waiting until another voter has moved before etcd on %s is removed",
+			voters_name_of(p, m));
 	if (m->leads)
 		return voters_hand_over(p, m, "to be removed");
 	return voters_take(
@@ -526,14 +659,38 @@ static bool voters_remove_surplus_voter(struct voters_picture *p)
 
 /* ---- restarting ---- */
 
-/* The order of restarts; 0: it needs none. */
-static int voters_restart_rank(const struct voters_picture *p, const struct voters_member *m)
+/* The highest goes first. A move is finished before the next one begins, also one to another port,
+ * which shows only as a restart that is due. */
+enum restart_rank {
+	RESTART_NONE,
+	RESTART_LEADER_TO_MOVE,
+	RESTART_FOLLOWER_TO_MOVE,
+	RESTART_LEADER,
+	RESTART_FOLLOWER,
+	RESTART_LEARNER,
+	RESTART_MISPLACED_LEADER,
+	RESTART_MISPLACED,
+	RESTART_SILENT,
+};
+
+static enum restart_rank voters_restart_rank(
+	const struct voters_picture *p, const struct voters_member *m)
 {
 	const struct voters_host *host = voters_host_of(p, m);
 
 	if (!m->started || !voters_goes_on(p, m) || !host->restart || !host->active)
-		return 0;
-	return !m->answers ? 4 : m->learner ? 3 : !m->leads ? 2 : 1;
+		return RESTART_NONE;
+	if (!m->answers)
+		return RESTART_SILENT;
+	if (m->learner)
+		return RESTART_LEARNER;
+	if (voters_has_new_url(p, m) && voters_listed_at(p, host->url))
+		return RESTART_NONE;
+	if (voters_has_new_url(p, m))
+		return m->leads ? RESTART_LEADER_TO_MOVE : RESTART_FOLLOWER_TO_MOVE;
+	if (m->misplaced)
+		return m->leads ? RESTART_MISPLACED_LEADER : RESTART_MISPLACED;
+	return m->leads ? RESTART_LEADER : RESTART_FOLLOWER;
 }
 
 /* Another one that has not been back long enough; NULL: all are well. */
@@ -555,13 +712,13 @@ static bool voters_restart_one(struct voters_picture *p)
 {
 	const struct voters_member *m, *other;
 	size_t next = VOTERS_NOWHERE;
-	int best = 0;
+	enum restart_rank best = RESTART_NONE;
 
 	/* with two voters, which is only for a moment, none can be missed */
 	if (p->voters % 2 == 0)
 		return false;
 	for (size_t i = 0; i < p->view->n_members; i++) {
-		int rank = voters_restart_rank(p, &p->view->members[i]);
+		enum restart_rank rank = voters_restart_rank(p, &p->view->members[i]);
 
 		if (rank > best) {
 			best = rank;
@@ -574,6 +731,11 @@ static bool voters_restart_one(struct voters_picture *p)
 	other = voters_unsettled(p, m);
 	if (other)
 		return voters_wait_for_other(p, other, voters_name_of(p, m), "is restarted");
+	other = voters_misplaced(p);
+	if (other && !m->learner && voters_is_in_place(m))
+		return voters_wait_for(p,
+			"waiting until etcd on %s has moved before etcd on %s is restarted",
+			voters_name_of(p, other), voters_name_of(p, m));
 	for (size_t i = 0; i < p->view->n_members && !m->learner; i++) {
 		other = &p->view->members[i];
 		if (other != m && !other->learner && other->host != VOTERS_NOWHERE &&
@@ -584,9 +746,11 @@ static bool voters_restart_one(struct voters_picture *p)
 	}
 	if (m->leads && p->voters > 1)
 		return voters_hand_over(p, m, "to be restarted");
-	return voters_take(p, VOTERS_RESTART, next,
-		"restarting etcd on %s, which has a new version or new certificates",
-		voters_name_of(p, m));
+	if (m->answers && voters_has_new_url(p, m))
+		return voters_list_anew(p, VOTERS_MOVE, next);
+	return voters_take(p, VOTERS_RESTART, next, "restarting etcd on %s, which has %s",
+		voters_name_of(p, m),
+		m->misplaced ? "a new address" : "a new version or new certificates");
 }
 
 /* ---- growing ---- */
@@ -603,6 +767,7 @@ static bool voters_add_learner(struct voters_picture *p)
 	voters_take(p, VOTERS_ADD, VOTERS_NOWHERE, "adding etcd on %s as a learner",
 		p->view->hosts[p->candidate].name);
 	p->step->host = p->candidate;
+	voters_set_url(p, p->view->hosts[p->candidate].url);
 	return true;
 }
 
@@ -681,6 +846,7 @@ static const struct voters_host *voters_find_failed(const struct voters_picture 
 static void voters_rest(struct voters_picture *p)
 {
 	const struct voters_host *failed = voters_find_failed(p);
+	const struct voters_member *misplaced = voters_misplaced(p);
 	const struct voters_member *silent = NULL;
 
 	for (size_t i = 0; i < p->view->n_members && !silent; i++)
@@ -692,6 +858,9 @@ static void voters_rest(struct voters_picture *p)
 	else if (silent)
 		voters_wait_for(p, "etcd on %s does not answer; the others continue%s",
 			voters_name_of(p, silent), voters_remedy(p, silent));
+	else if (misplaced)
+		voters_wait_for(p, "waiting until etcd on %s listens at %s",
+			voters_name_of(p, misplaced), misplaced->url);
 	else if (!p->staying)
 		voters_wait_for(
 			p, "the voter has to be replaced, but no other server can run etcd");
@@ -720,9 +889,9 @@ void voters_decide(const struct voters_view *view, struct voters_step *ret)
 		.member = VOTERS_NOWHERE, .host = VOTERS_NOWHERE, .again = USEC_NEVER};
 	voters_look(&p);
 	if (voters_has_no_majority(&p) || voters_has_no_leader(&p) || voters_keep_last_change(&p) ||
-		voters_correct_address(&p) || voters_remove_faulty_voter(&p) ||
-		voters_remove_faulty_learner(&p) || voters_restart_one(&p) ||
-		voters_remove_surplus_voter(&p) || voters_grow(&p))
+		voters_correct_address(&p) || voters_free_address(&p) ||
+		voters_remove_faulty_voter(&p) || voters_remove_faulty_learner(&p) ||
+		voters_restart_one(&p) || voters_remove_surplus_voter(&p) || voters_grow(&p))
 		return;
 	voters_set_alarm(&p);
 	voters_rest(&p);

@@ -13,6 +13,12 @@
  * On the way from one voter to three there are two for a moment, and the loss of either stops etcd.
  * So the second is promoted only when the third can follow at once.
  *
+ * A voter is misplaced if it does not listen at its URL in etcd's list. It still takes part, because
+ * it connects to the others, but two misplaced voters can't reach each other. So one voter moves at a
+ * time: its URL is changed, it is restarted there, and only then the next one begins. A voter that has
+ * moved by itself is listed there at once. etcd lists no URL twice, so a voter that has left a URL
+ * which another one needs is parked: it is listed at an unused port until its own URL is free.
+ *
  * etcd may refuse a step for a while: `unhealthy cluster` during the first five seconds of a
  * connection, `in sync` while a learner is copying. Nothing is wrong then: decide again at `again`.
  * After a request without an answer read the list again first, since it may still be carried out.
@@ -63,10 +69,11 @@ struct voters_member {
 	char url[VOTERS_URL_MAX];
 	size_t host; /* index of the host that runs it; VOTERS_NOWHERE: none does */
 	bool learner;
-	bool started; /* it has a name in the list */
-	bool leads;   /* etcd's leader */
-	bool answers; /* to a question just now */
-	bool in_sync; /* it has nearly all that etcd's leader has */
+	bool started;	/* it has a name in the list */
+	bool leads;	/* etcd's leader */
+	bool answers;	/* to a question just now */
+	bool in_sync;	/* it has nearly all that etcd's leader has */
+	bool misplaced; /* it answers, but does not listen at `url` */
 	usec_t answers_since;
 	usec_t unstarted_at; /* when this leader last saw that it had not started yet; 0: never */
 	/* When it last answered, and had all or more than the time before. At first: when this leader
@@ -91,10 +98,11 @@ enum voters_kind {
 	VOTERS_NOTHING, /* nothing is to be done, or something is waited for */
 	VOTERS_WRITE, /* write a key: without a later write a power failure of all would undo the last
 			   * change */
-	VOTERS_ADD,   /* a learner for `host`, at its url */
-	VOTERS_PROMOTE,	  /* `member` */
-	VOTERS_REMOVE,	  /* `member` */
-	VOTERS_UPDATE,	  /* `member`, to the url of `host` */
+	VOTERS_ADD,   /* a learner for `host`, at `url` */
+	VOTERS_PROMOTE, /* `member` */
+	VOTERS_REMOVE,	/* `member` */
+	VOTERS_UPDATE,	/* `member`, to `url` */
+	VOTERS_MOVE, /* the same for a voter that serves at its present URL; its restart follows */
 	VOTERS_HAND_OVER, /* etcd's leadership, to `member`: the present leader is to go or to be
 			   * restarted */
 	VOTERS_RESTART,	  /* the etcd of `host`; told again until its `restart` is false */
@@ -103,6 +111,7 @@ enum voters_kind {
 struct voters_step {
 	enum voters_kind kind;
 	size_t member, host; /* indices in the view; VOTERS_NOWHERE */
+	char url[VOTERS_URL_MAX];
 	/* Decide again at this time even if nothing has changed. USEC_NEVER: only after a change. */
 	usec_t again;
 	bool failed; /* with VOTERS_REMOVE: remember the time as failed_at of `host` */

@@ -11,7 +11,9 @@
  *     l  its data are lost        m  its address has changed      r  its etcd is to be restarted
  *     s  it is not in sync        n  connected just now           o  it has never started
  *     f  its learner has failed   F  the same, long ago           +  its etcd is newer than another
- *     h  it holds a stop
+ *     h  it holds a stop          p  its etcd does not listen where it is listed
+ *
+ * A word may end with >N: the server wants the URL at which the Nth server is listed.
  */
 #include "config.h"
 
@@ -36,6 +38,7 @@ static void parse_word(struct scene *s, const char *word)
 	struct voters_host *host = &s->hosts[s->view.n_hosts];
 	struct voters_member *m = &s->members[s->view.n_members];
 	const char *flags = word + 1;
+	const char *wants = strchr(flags, '>');
 	bool gone = strchr(flags, '=');
 	bool silent = gone || strchr(flags, '-');
 	bool deleted = strchr(flags, 'd');
@@ -53,8 +56,8 @@ static void parse_word(struct scene *s, const char *word)
 		host->failed_at = NOW - USEC_PER_SEC;
 	if (strchr(flags, 'F'))
 		host->failed_at = NOW - VOTERS_RETRY;
-	snprintf(host->url, sizeof(host->url), "https://%c%s", word[0],
-		strchr(flags, 'm') ? "2" : "");
+	snprintf(host->url, sizeof(host->url), "https://%c%s:9",
+		wants ? 'a' + wants[1] - '1' : word[0], strchr(flags, 'm') ? "2" : "");
 	if (strpbrk(flags, "VL")) {
 		*m = (struct voters_member){
 			.id = (uint64_t)word[0],
@@ -64,11 +67,12 @@ static void parse_word(struct scene *s, const char *word)
 			.leads = strchr(flags, '*'),
 			.answers = !silent,
 			.in_sync = !silent && !strchr(flags, 's'),
+			.misplaced = strchr(flags, 'p'),
 			.unstarted_at = strchr(flags, 'o') ? NOW : 0,
 			.answers_since = NOW - (strchr(flags, 'n') ? 1 : 60) * USEC_PER_SEC,
 			.well_at = gone ? NOW - REPLACE_AFTER : NOW,
 		};
-		snprintf(m->url, sizeof(m->url), "https://%c", word[0]);
+		snprintf(m->url, sizeof(m->url), "https://%c:9", word[0]);
 		s->view.n_members++;
 	}
 	s->view.n_hosts += !deleted;
@@ -99,6 +103,7 @@ static const char *decide(struct scene *s, struct voters_step *step)
 		[VOTERS_PROMOTE] = "promote",
 		[VOTERS_REMOVE] = "remove",
 		[VOTERS_UPDATE] = "update",
+		[VOTERS_MOVE] = "move",
 		[VOTERS_HAND_OVER] = "hand over to",
 		[VOTERS_RESTART] = "restart",
 	};
@@ -203,7 +208,8 @@ static const struct {
 	{"aV* bV cVd", "remove c", "deleted"},
 	{"aV* bV cVd=", "remove c", "deleted"},
 	{"aV*d bV cV", "hand over to b"},
-	{"aV* bV- cVd", "nothing", "waiting for etcd on b before etcd on https://c can be removed"},
+	{"aV* bV- cVd", "nothing",
+		"waiting for etcd on b before etcd on https://c:9 can be removed"},
 	{"aV* bV", "remove b"},
 	{"aVd* bL", "promote b"},
 	{"aVd* b", "add b"},
@@ -230,10 +236,46 @@ static const struct {
 	{"aV* bV- cV- dV eV", "nothing", "waiting for etcd on b"},
 	{"aV* bV cV dV", "remove d"},
 	/* another address */
-	{"aV*m", "update a", "a new address: https://a2"},
-	{"aV* bVm cV", "update b"},
+	{"aV*mp", "update a", "a new address: https://a2"},
+	{"aV* bVmp cV", "update b"},
+	{"aV* bVmpu cV d", "update b"},
+	{"aV* bVmp cVpr", "update b"},
 	{"aV* bV-m cV", "update b"},
 	{"aV* bLm", "remove b", "removing the learner on b: it has another address"},
+	/* one voter moves at a time */
+	{"aV*mr", "move a", "a new address: https://a2"},
+	{"aV*mr bVmr cVmr", "move b"},
+	{"aV*mr bVmr cVpr", "restart c", "a new address"},
+	{"aV*mr bVmr cVr", "restart c"},
+	{"aV* bVr cVpr", "restart c"},
+	{"aV* bVmr cV-", "nothing", "waiting for etcd on c"},
+	{"aV* bVmr cVn", "nothing", "waiting for etcd on c"},
+	{"aV* bVmr cVh", "nothing", "waiting for the stop of c"},
+	{"aV* bVmr cVprx", "nothing", "waiting until etcd on c has moved"},
+	{"aV* bVr cVprx", "nothing", "waiting until etcd on c has moved"},
+	{"aV*mr bV cV", "hand over to b"},
+	{"aV* bV cVprx", "nothing", "waiting until etcd on c listens at https://c:9"},
+	/* a move begins only if the restart can follow */
+	{"aV* bVm cV", "nothing"},
+	{"aV* bVmrx cV", "nothing"},
+	{"aV*mr bV c", "add c"},
+	{"aV* bV-mr cV", "restart b"},
+	/* several are misplaced, as a leader of 0.7.0 may leave them */
+	{"aV*pr bVpr cVpr", "restart b"},
+	{"aV*pr bVprx cV", "hand over to c"},
+	{"aV*d bVpr cVpr", "restart b"},
+	{"aV*d bVprx cVprx", "nothing", "until another voter has moved"},
+	{"aV*d bVprx cV", "hand over to c"},
+	/* one wants the URL of another */
+	{"aV* bVp>3 cVp>2", "update c", "parking etcd on c at https://c:1: b has its address"},
+	{"aV* bVp>3 cVp>4 dVp>2 eV", "update c", "parking", 5},
+	{"aV* bVp>3 cVmp", "update c", "a new address"},
+	{"aV* bVp>3 cV-x", "update c", "parking"},
+	{"aV* bV->3 cVp>2", "update c", "parking"},
+	{"aV* bV->3 cV- dV eV", "nothing", "still lists for c", 5},
+	{"aV* bVr>3 cV", "nothing", "b has the address https://c:9, which etcd still lists for c"},
+	{"aV* bVr>3 cVmr", "move c"},
+	{"aV*p>2 bL-x", "remove b", "a has its address"},
 	/* restarting */
 	{"aV*r", "restart a"},
 	{"aV*r bL", "restart a"},
@@ -304,15 +346,30 @@ START_TEST(only_a_server_that_is_there_has_failed)
 }
 END_TEST
 
-START_TEST(an_address_in_use_is_waited_for)
+START_TEST(a_voter_is_parked_at_a_port_that_is_not_listed)
 {
 	struct voters_step step;
 	struct scene s;
 
-	parse(&s, "aV* bVm cV", 3);
-	strcpy(s.hosts[1].url, "https://c");
+	parse(&s, "aV* bVp>3 cV-x dV-x eV", 5);
+	strcpy(s.members[3].url, "https://c:1");
+	strcpy(s.hosts[3].url, "https://c:9");
+	ck_assert_str_eq(decide(&s, &step), "update c");
+	ck_assert_str_eq(step.url, "https://c:2");
+}
+END_TEST
+
+START_TEST(a_parked_voter_does_not_take_its_url_back)
+{
+	struct voters_step step;
+	struct scene s;
+
+	parse(&s, "aV-x bV*p>1 cV", 3);
+	strcpy(s.members[0].url, "https://a:1");
+	ck_assert_str_eq(decide(&s, &step), "update b");
+	strcpy(s.members[1].url, step.url);
+	s.members[1].misplaced = false;
 	ck_assert_str_eq(decide(&s, &step), "nothing");
-	ck_assert(strstr(step.reason, "b has the address https://c, which etcd still lists"));
 }
 END_TEST
 
@@ -417,7 +474,8 @@ static Suite *voters_suite(void)
 	tcase_add_loop_test(tc, each_picture_has_its_step, 0, ARRAY_SIZE(rows));
 	tcase_add_test(tc, a_change_is_followed_by_a_write);
 	tcase_add_test(tc, only_a_server_that_is_there_has_failed);
-	tcase_add_test(tc, an_address_in_use_is_waited_for);
+	tcase_add_test(tc, a_voter_is_parked_at_a_port_that_is_not_listed);
+	tcase_add_test(tc, a_parked_voter_does_not_take_its_url_back);
 	tcase_add_test(tc, time_alone_wakes_the_leader);
 	tcase_add_loop_test(tc, a_server_knows_what_its_etcd_has_to_do, 0, ARRAY_SIZE(own_rows));
 	tcase_add_test(tc, a_server_without_a_member_needs_no_etcd);
