@@ -271,10 +271,10 @@ class Wire:
         self._poll.register(made.tun, select.EPOLLIN)
         return made
 
-    def readdress(self, host):
-        """Gives the host an address that nobody has had."""
+    def readdress(self, host, ip=None):
+        """Gives the host that address, which must be free, or else one that nobody has had."""
         used = self._by_ip.pop(socket.inet_aton(host.ip))
-        host.readdress(f"10.77.0.{int(host.ip.rsplit('.', 1)[1]) + 50}")
+        host.readdress(ip or f"10.77.0.{int(host.ip.rsplit('.', 1)[1]) + 50}")
         self._by_ip[socket.inet_aton(host.ip)] = used
 
     # faults
