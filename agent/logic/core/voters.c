@@ -697,10 +697,13 @@ static enum restart_rank voters_restart_rank(
 static const struct voters_member *voters_unsettled(
 	const struct voters_picture *p, const struct voters_member *except)
 {
+	/* A learner may be silent only because it can't reach the voter where that is now. */
+	bool moves = except->misplaced || voters_has_new_url(p, except);
+
 	for (size_t i = 0; i < p->view->n_members; i++) {
 		const struct voters_member *m = &p->view->members[i];
 
-		if (m == except || (m->learner && (!m->started || voters_is_gone(p, m))))
+		if (m == except || (m->learner && (moves || !m->started || voters_is_gone(p, m))))
 			continue;
 		if (!m->answers || !voters_is_over(p, m->answers_since, VOTERS_SETTLED))
 			return m;

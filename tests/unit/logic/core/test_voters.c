@@ -280,6 +280,8 @@ static const struct {
 	{"aV*r", "restart a"},
 	{"aV*r bL", "restart a"},
 	{"aV*r bLn", "nothing", "waiting for etcd on b before etcd on a is restarted"},
+	{"aV*r bL-", "nothing", "waiting for etcd on b before etcd on a is restarted"},
+	{"aV*rp bL-", "restart a"},
 	{"aV*r bLr", "restart b"},
 	{"aV*r bL=", "restart a"},
 	{"aV*r bVr cVr", "restart b"},
