@@ -52,8 +52,7 @@ struct cluster_host {
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
 	bool had_quorum;
-	bool unreachable; /* its address was missing at the last look */
-	usec_t left_at;	  /* it heard of its deletion then; 0: it has not */
+	usec_t left_at; /* it heard of its deletion then; 0: it has not */
 	char trouble[ERR_TEXT_MAX];
 	struct err no_data; /* see cluster_host_lacks_data() */
 	/* cluster_host_open() */
@@ -347,6 +346,8 @@ static void cluster_host_decide_address(
 	enum supervisor_state state = etcd->process->state;
 	CLEANUP(freep) char *owner = cluster_files_owner(bundle);
 	bool foreign = etcd->data && *etcd->files->owner && !text_eq(etcd->files->owner, owner);
+	const bool lacked = *own->missing, was_here = h->address.here || !*h->address.text;
+	bool changed;
 	struct own_address_evidence evidence = {0};
 	struct host_address_facts facts = {
 		.conf = c->rt->conf,
@@ -372,8 +373,9 @@ static void cluster_host_decide_address(
 	host_address_evidence(&h->address, &facts, &evidence);
 	own_address_update(c->rt, &evidence);
 	host_address_decide(&h->address, &facts, own);
-	/* Questions from another address may reach members that did not answer before. */
-	if (member_announce(c->member, c->rt->address) && !facts.quorum && c->peers)
+	/* New questions may reach members that did not answer before, and they end the report of a missing address. */
+	changed = member_announce(c->member, c->rt->address) || (lacked && !*own->missing);
+	if (c->peers && (changed || (h->address.here && !was_here)))
 		peers_begin_again(c->peers);
 	address_probe_ask(h->probe, own->renumbered && own->here ? own->address : NULL);
 }
@@ -412,9 +414,6 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 	/* the name in member.address is being resolved */
 	if (!*h->address.text)
 		return;
-	if (h->address.here && h->unreachable && c->peers)
-		peers_begin_again(c->peers);
-	h->unreachable = !h->address.here;
 	h->no_data.text[0] = '\0';
 	if (cluster_host_lacks_data(h, &facts))
 		err_set(&h->no_data, 0,

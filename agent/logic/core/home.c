@@ -29,6 +29,18 @@ static const char *rule_successor(const struct home_choice *c UNUSED, const stru
 	return f->registered ? f->successor : NULL;
 }
 
+/* A name that still has the home says nothing of a move: its other addresses may be those of the campus. */
+static const char *rule_named(const struct home_choice *c UNUSED, const struct home_facts *f)
+{
+	return f->home_is_named ? NULL : f->named;
+}
+
+/* An etcd keeps its address whatever the name says, but a server without one has nothing to move. */
+static const char *rule_renamed(const struct home_choice *c, const struct home_facts *f)
+{
+	return f->registered && !f->listed ? rule_named(c, f) : NULL;
+}
+
 static const char *rule_home(const struct home_choice *c UNUSED, const struct home_facts *f)
 {
 	return f->has_home ? f->home : NULL;
@@ -50,11 +62,6 @@ static const char *rule_unresolved(const struct home_choice *c UNUSED, const str
 	if (!f->resolving)
 		return NULL;
 	return f->home ? f->home : "";
-}
-
-static const char *rule_named(const struct home_choice *c UNUSED, const struct home_facts *f)
-{
-	return f->named;
 }
 
 static const char *rule_near(const struct home_choice *c UNUSED, const struct home_facts *f)
@@ -92,6 +99,7 @@ static const struct rule {
 } rules[] = {
 	{"it is member.address", rule_configured, STANDING_OWN},
 	{"its former address expires", rule_successor, STANDING_OWN},
+	{"member.address names it for a new etcd", rule_renamed, STANDING_OWN},
 	{"it is its home", rule_home, STANDING_OWN},
 	{"member.address is missing", rule_pinned, STANDING_ABSENT},
 	{"etcd stays there until member.address is resolved", rule_resolving, STANDING_SUBSTITUTE},

@@ -25,7 +25,8 @@ struct home_facts {
 	const char *configured; /* member.address */
 	const char *home;	/* as stored; without that, where etcd was last */
 	bool has_configured, has_home;
-	bool resolving; /* member.address is a name, and its lookup is under way */
+	bool home_is_named; /* member.address is a name, which has the home among its addresses */
+	bool resolving;	    /* member.address is a name, and its lookup is under way */
 
 	/* The server has each of these addresses. */
 	const char *successor; /* a lasting one, if the home is temporary or deprecated */

@@ -109,22 +109,23 @@ static const char *neighbours_address_of(const struct roster_member *m)
 	return *m->active.value ? m->active.value : m->address;
 }
 
-static void target_find_route(struct target *t)
+/* The error tells it for a name, too. But a route of the kind "unreachable" gives the error of a firewall that rejects. */
+static void target_find_route(struct target *t, int rc)
 {
 	const struct roster_member *m = neighbours_active(t->all, t->member);
 
 	free(TAKE(t->unrouted));
-	if (m && t->failures && address_lacks_route(neighbours_address_of(m)))
+	if (m && rc < 0 && (rc == -ENETUNREACH || address_lacks_route(neighbours_address_of(m))))
 		t->unrouted = xstrdup(neighbours_address_of(m));
 }
 
-static void target_end(struct target *t, const char *error)
+static void target_end(struct target *t, int rc, const char *error)
 {
 	reach_free(TAKE(t->reach));
 	t->facts_at = t->asked_at;
 	t->failures = error ? t->failures + 1 : 0;
 	loop_timer_after(t->timer, target_pause(t));
-	target_find_route(t);
+	target_find_route(t, rc);
 	/* later errors of the same cause may differ in their words, and each text is a write to etcd */
 	if (t->failures != FAILURES_MIN)
 		return;
@@ -270,7 +271,7 @@ static void neighbours_on_probed(int rc, const char *why, const json *hello, voi
 	struct target *t = arg;
 	struct neighbours *n = t->all;
 
-	target_end(t, rc < 0 ? why : NULL);
+	target_end(t, rc, rc < 0 ? why : NULL);
 	t->plain_until = loop_now(n->rt->loop) + PERIOD_TLS;
 	if (t != &n->targets[PORT_NEXT])
 		return;
@@ -282,7 +283,7 @@ static void neighbours_on_probed(int rc, const char *why, const json *hello, voi
 static void neighbours_on_connected(
 	int rc, const char *why, const char *host UNUSED, int port UNUSED, void *arg)
 {
-	target_end(arg, rc < 0 ? why : NULL);
+	target_end(arg, rc, rc < 0 ? why : NULL);
 }
 
 /* Two members would both report the same difference, so one of them does. */
@@ -356,9 +357,9 @@ static void neighbours_on_member_timer(void *arg)
 	}
 	target_set(t, m ? m->name : "", !m ? 0 : m->active.port ? m->active.port : m->port);
 	if (!m)
-		target_end(t, NULL);
+		target_end(t, 0, NULL);
 	else if (target_test(t, m, &err) < 0)
-		target_end(t, err.text);
+		target_end(t, -EIO, err.text);
 }
 
 /* ---- the ports of the built-in etcd ---- */
@@ -391,7 +392,7 @@ static void neighbours_on_links(void *arg)
 	if (first)
 		target_set(t, first->member, first->port);
 	t->refused = first && first->rc == -ECONNREFUSED;
-	target_end(t, first ? first->error.text : NULL);
+	target_end(t, first ? first->rc : 0, first ? first->error.text : NULL);
 	links_free(TAKE(n->links));
 }
 

@@ -8,6 +8,7 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -36,7 +37,7 @@ struct local_address {
 	char text[INET6_ADDRSTRLEN];
 	unsigned char bytes[sizeof(struct in6_addr)];
 	struct ifaddrmsg info;
-	char interface[IF_NAMESIZE];
+	char place[ADDRESS_PLACE_MAX];
 	uint32_t created;
 	enum tenure tenure;
 };
@@ -97,14 +98,14 @@ static void local_address_parse(struct local_address *a, struct nlmsghdr *messag
 	a->tenure = tenure_of(a);
 }
 
-/* Names the interface. False: it is loopback or down, and so leads to no other server. */
-static bool local_address_find_interface(struct local_address *a, int fd)
+/* Sets the place. False: the interface is loopback or down, and so leads to no other server. */
+static bool local_address_find_place(struct local_address *a, int fd)
 {
 	struct ifreq request = {.ifr_ifindex = (int)a->info.ifa_index};
 
 	if (ioctl(fd, SIOCGIFNAME, &request) < 0 || ioctl(fd, SIOCGIFFLAGS, &request) < 0)
 		return false;
-	memcpy(a->interface, request.ifr_name, sizeof(a->interface));
+	snprintf(a->place, sizeof(a->place), "%.15s/%u", request.ifr_name, a->info.ifa_prefixlen);
 	return (request.ifr_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP;
 }
 
@@ -143,7 +144,7 @@ static size_t local_addresses(struct local_address **ret)
 			*ret = xrealloc(*ret, n + 1, sizeof(**ret));
 			local_address_parse(*ret + n, m);
 			if (*(*ret)[n].text && (*ret)[n].tenure != TENURE_UNUSABLE &&
-				local_address_find_interface(*ret + n, fd))
+				local_address_find_place(*ret + n, fd))
 				n++;
 		}
 	}
@@ -233,11 +234,11 @@ static const struct local_address *survey_find(const struct address_survey *s, c
 	return NULL;
 }
 
-const char *address_survey_interface(const struct address_survey *s, const char *address)
+const char *address_survey_place(const struct address_survey *s, const char *address)
 {
 	const struct local_address *found = survey_find(s, address);
 
-	return found ? found->interface : NULL;
+	return found ? found->place : NULL;
 }
 
 const char *address_survey_successor(const struct address_survey *s, const char *address)
@@ -251,22 +252,26 @@ const char *address_survey_successor(const struct address_survey *s, const char 
 }
 
 const char *address_survey_near(
-	const struct address_survey *s, const char *address, const char *interface)
+	const struct address_survey *s, const char *address, const char *place)
 {
 	const int family = address && strchr(address, ':') ? AF_INET6 : AF_INET;
 	const struct local_address *in_network = NULL, *on_interface = NULL;
 	unsigned char bytes[sizeof(struct in6_addr)] = {0};
+	const char *prefix = strchr(place, '/');
 
 	if (!address || inet_pton(family, address, bytes) != 1)
 		return NULL;
 	for (size_t i = 0; i < s->n; i++) {
 		const struct local_address *a = &s->all[i];
+		/* A larger network, such as that of the campus, may contain the home's. */
+		bool same_size = !prefix || text_eq(strchr(a->place, '/'), prefix);
 
 		if (a->info.ifa_family != family || a->tenure > TENURE_RENEWED)
 			continue;
-		if (!in_network && network_contains(a, bytes))
+		if (!in_network && same_size && network_contains(a, bytes))
 			in_network = a;
-		if (!on_interface && text_eq(a->interface, interface))
+		if (!on_interface && prefix &&
+			strncmp(a->place, place, (size_t)(prefix - place) + 1) == 0)
 			on_interface = a;
 	}
 	if (!in_network && !on_interface)

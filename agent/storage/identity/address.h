@@ -12,7 +12,8 @@
 #include "base/err.h"
 #include "base/macros.h"
 
-#define ADDRESS_LIST_MAX 16
+#define ADDRESS_LIST_MAX  16
+#define ADDRESS_PLACE_MAX 24
 
 struct address_list {
 	size_t n;
@@ -42,13 +43,14 @@ void address_list_done(struct address_list *list);
 struct address_survey *address_survey_new(void);
 void address_survey_free(struct address_survey *survey);
 DEFINE_CLEANUP(struct address_survey *, address_survey_free)
-/* The name of the interface that has the address. */
-const char *address_survey_interface(const struct address_survey *survey, const char *address);
+/* The interface that has the address, and the length of its prefix: "eth0/24". */
+const char *address_survey_place(const struct address_survey *survey, const char *address);
 /* The lasting address that replaces a temporary or deprecated one. */
 const char *address_survey_successor(const struct address_survey *survey, const char *address);
-/* A lasting address of the same family whose network contains `address`, or else one on that interface. */
+/* A lasting address of the same family in the network of `address`, or else one on its interface. place: where
+ * `address` was; "": not known. */
 const char *address_survey_near(
-	const struct address_survey *survey, const char *address, const char *interface);
+	const struct address_survey *survey, const char *address, const char *place);
 /* It is the same for the same addresses. */
 uint64_t address_survey_digest(const struct address_survey *survey);
 

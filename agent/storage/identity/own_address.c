@@ -1,7 +1,6 @@
 #include "config.h"
 #include "identity/own_address.h"
 
-#include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,9 +24,10 @@
 struct own_address {
 	struct home_choice choice;
 	char announced[ANNOUNCED_MAX];
-	char home[HOME_ADDRESS_MAX], interface[IF_NAMESIZE]; /* "": not known */
-	usec_t save_at;					     /* 0: the file is up to date */
-	bool failed;					     /* the last write has */
+	char home[HOME_ADDRESS_MAX], place[ADDRESS_PLACE_MAX]; /* "": not known */
+	usec_t save_at;					       /* 0: the file is up to date */
+	bool joined;					       /* since this agent has started */
+	bool failed;					       /* the last write has */
 };
 
 static bool is_loopback(const char *address)
@@ -53,7 +53,16 @@ static void home_load(struct own_address *own, const struct runtime *rt)
 		!text_eq(words[1], rt->identity->name) || !words[2] || !conf_is_ip(words[2]))
 		return;
 	snprintf(own->home, sizeof(own->home), "%s", words[2]);
-	snprintf(own->interface, sizeof(own->interface), "%s", words[3] ? words[3] : "");
+	snprintf(own->place, sizeof(own->place), "%s", words[3] ? words[3] : "");
+}
+
+static void home_forget(struct own_address *own, const struct runtime *rt)
+{
+	CLEANUP(freep) char *path = file_join(rt->conf->paths.state_dir, HOME_FILE);
+
+	*own->home = *own->place = '\0';
+	own->save_at = 0;
+	(void)!file_remove_unsynced(path, NULL);
 }
 
 static void home_on_saved(int rc, const char *why, void *arg)
@@ -74,7 +83,7 @@ static void home_save(struct own_address *own, const struct runtime *rt)
 	CLEANUP(freep) char *path = file_join(rt->conf->paths.state_dir, HOME_FILE);
 	CLEANUP(freep)
 	char *line = xasprintf("%s %s %s %s\n", rt->identity->bundle->id, rt->identity->name,
-		own->home, own->interface);
+		own->home, own->place);
 	struct writes *writes = writes_new();
 
 	writes_replace(writes, path, line, strlen(line), 0600);
@@ -84,13 +93,13 @@ static void home_save(struct own_address *own, const struct runtime *rt)
 
 static void home_set(struct own_address *own, const char *home, const struct address_survey *kernel)
 {
-	const char *interface = address_survey_interface(kernel, home);
+	const char *place = address_survey_place(kernel, home);
 
-	/* the interface of a home that is missing stays as it was */
-	if (text_eq(home, own->home) && (!interface || text_eq(interface, own->interface)))
+	/* The place of a home that is missing stays as it was. */
+	if (text_eq(home, own->home) && (!place || text_eq(place, own->place)))
 		return;
 	snprintf(own->home, sizeof(own->home), "%s", home);
-	snprintf(own->interface, sizeof(own->interface), "%s", interface ? interface : "");
+	snprintf(own->place, sizeof(own->place), "%s", place ? place : "");
 	own->save_at = clock_boot();
 }
 
@@ -103,21 +112,35 @@ const char *own_address_configured(const struct conf *conf)
 	return address && conf_is_ip(address) ? address : NULL;
 }
 
-/* Returns the first of these addresses that the name has, or NULL. /etc/hosts often has a loopback address for the host
- * name, which does not count. */
-static const char *find_named(const struct address_list *list, const struct addrinfo *named)
+static bool name_has(const struct addrinfo *named, const char *address)
 {
 	char text[NI_MAXHOST];
 
+	for (const struct addrinfo *ai = named; ai; ai = ai->ai_next) {
+		if (getnameinfo(ai->ai_addr, ai->ai_addrlen, text, sizeof(text), NULL, 0,
+			    NI_NUMERICHOST) == 0 &&
+			text_eq(text, address))
+			return true;
+	}
+	return false;
+}
+
+/* /etc/hosts often has a loopback address for the host name, which does not count. */
+static const char *find_named(const struct address_list *list, const struct addrinfo *named)
+{
 	for (size_t i = 0; i < list->n; i++) {
-		for (const struct addrinfo *ai = named; ai; ai = ai->ai_next) {
-			if (getnameinfo(ai->ai_addr, ai->ai_addrlen, text, sizeof(text), NULL, 0,
-				    NI_NUMERICHOST) == 0 &&
-				text_eq(text, list->at[i]) && !is_loopback(text))
-				return list->at[i];
-		}
+		if (name_has(named, list->at[i]) && !is_loopback(list->at[i]))
+			return list->at[i];
 	}
 	return NULL;
+}
+
+/* The source of a route may be on the loopback interface, which the survey leaves out. */
+static bool server_has(
+	const struct address_survey *kernel, const struct address_list *list, const char *address)
+{
+	return address_survey_place(kernel, address) ||
+	       (text_eq(list->at[0], address) && !is_loopback(address));
 }
 
 static const char *find_first(const struct address_list *list, bool loopback)
@@ -154,17 +177,21 @@ static void own_address_decide(const struct own_address *own, const struct runti
 		.reached = e->reached,
 	};
 
-	if (!e->private)
-		f.home = *own->home ? own->home : e->former;
+	list_addresses(&list, rt->identity->bundle);
+	/* After a join, etcd may still list a dead server that had this name. */
+	if (!e->private && (!own->joined || server_has(kernel, &list, e->former)))
+		f.home = e->former;
+	if (!e->private && *own->home)
+		f.home = own->home;
 	if (e->shared && f.configured && is_loopback(f.configured))
 		f.configured = NULL;
 	f.has_configured = f.configured && !address_is_foreign(f.configured);
-	f.has_home = address_survey_interface(kernel, f.home);
+	f.has_home = server_has(kernel, &list, f.home);
+	f.home_is_named = name_has(e->named, f.home);
 	f.successor = address_survey_successor(kernel, f.home);
-	f.near = address_survey_near(kernel, f.home, own->interface);
-	if (address_survey_interface(kernel, e->stored))
+	f.near = address_survey_near(kernel, f.home, own->place);
+	if (server_has(kernel, &list, e->stored))
 		f.in_use = e->stored;
-	list_addresses(&list, rt->identity->bundle);
 	f.named = find_named(&list, e->named);
 	f.first = find_first(&list, !f.home && !e->shared);
 	if (!list.guessed && f.first == list.at[0])
@@ -195,13 +222,11 @@ void own_address_begin(const struct runtime *rt, bool joined)
 	const struct bundle *bundle = rt->identity->bundle;
 	struct own_address *own = rt->own;
 
-	/* a home that is still to be saved is newer than the file */
-	if (joined || !own->save_at || !bundle || !bundle->own_etcd) {
-		*own->home = *own->interface = '\0';
-		own->save_at = 0;
-		if (!joined && bundle && bundle->own_etcd)
-			home_load(own, rt);
-	}
+	if (joined || (bundle && !bundle->own_etcd))
+		home_forget(own, rt);
+	else if (bundle && !*own->home)
+		home_load(own, rt);
+	own->joined |= joined;
 	own->choice = own_address_preview(rt);
 	snprintf(own->announced, sizeof(own->announced), "%s",
 		is_named(rt->conf) ? rt->conf->member.address : own->choice.next);

@@ -2,7 +2,7 @@
  * struct own_address: the one owner of this server's address. It gathers the facts for core/home.h from the configuration,
  * the kernel and its caller, and stores the home in the file `home` of paths.state_dir:
  *
- *     COLLECTIVE_ID MEMBER ADDRESS INTERFACE
+ *     COLLECTIVE_ID MEMBER ADDRESS INTERFACE/PREFIX
  *
  * A file that is missing, damaged or another member's means that the server has no home yet. With an external etcd it
  * has none, and the address is decided only when the agent starts.

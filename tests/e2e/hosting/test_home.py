@@ -218,3 +218,34 @@ def test_a_site_of_0_7_0_gets_its_homes_and_can_go_back(new_site):
         use_released(server, release="0.7.0").restart()
     site.settled(servers)
     sn1.run("nodedefine n1")
+
+
+@pytest.mark.takes(60)
+@pytest.mark.usefixtures("short_leases")
+def test_the_only_voter_returns_although_its_learner_is_off(new_site):
+    site = new_site(network=Namespaces(), confluent=None)
+    heads = mgt1, mgt2 = site.grown(2)
+    sn1 = site.add(mgt1, "sn1", "-n")
+    add_campus(heads)
+    wait_homes([*heads, sn1])
+    mgt2.power_off()
+    mgt1.host.drop_address()
+    wait_substitute(mgt1)
+    wait_until(lambda: campus_address(mgt1) in announced(site, mgt1), SUBSTITUTE, "mgt1 to work at its substitute")
+    mgt1.host.readdress(mgt1.host.ip)
+    wait_until(lambda: listens_at(mgt1) == mgt1.host.ip, RETURN, "etcd to return")
+    site.settled([mgt1, sn1])
+
+
+def test_an_address_on_the_loopback_interface_of_a_routed_server_is_not_missing(new_site):
+    site = new_site(network=Namespaces(), confluent=None)
+    mgt1, token = site.found()
+    mgt2 = site.agent("mgt2", start=False)
+    mgt2.host.drop_address()
+    on(mgt2, "ip", "address", "add", f"{mgt2.host.ip}/32", "dev", "lo")
+    on(mgt2, "ip", "route", "add", "10.77.0.0/24", "dev", "wire", "src", mgt2.host.ip)
+    assert mgt2.start().join(mgt1, token).rc == 0
+    site.wait_voters(1, 1)
+    wait_homes([mgt1, mgt2])
+    site.settled([mgt1, mgt2.restart()])
+    assert not findings(mgt2, "address_missing")

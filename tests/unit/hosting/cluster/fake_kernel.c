@@ -66,10 +66,9 @@ void address_survey_free(struct address_survey *survey UNUSED)
 {
 }
 
-const char *address_survey_interface(
-	const struct address_survey *survey UNUSED, const char *address)
+const char *address_survey_place(const struct address_survey *survey UNUSED, const char *address)
 {
-	return has(address) && !text_starts(address, "127.") ? "eth0" : NULL;
+	return has(address) && !text_starts(address, "127.") ? "eth0/24" : NULL;
 }
 
 const char *address_survey_successor(
@@ -79,8 +78,8 @@ const char *address_survey_successor(
 }
 
 /* An address that is added goes first, so the last one is the oldest. */
-const char *address_survey_near(const struct address_survey *survey UNUSED, const char *address,
-	const char *interface UNUSED)
+const char *address_survey_near(
+	const struct address_survey *survey UNUSED, const char *address, const char *place UNUSED)
 {
 	const char *dot = address ? strrchr(address, '.') : NULL, *near = NULL;
 
