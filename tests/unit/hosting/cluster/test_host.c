@@ -284,11 +284,11 @@ static void run_etcd(void)
 }
 
 /* As at the start of an agent. */
-static void start_address(bool joined)
+static void start_address(void)
 {
 	own_address_free(rt.own);
 	rt.own = own_address_new();
-	own_address_begin(&rt, joined);
+	own_address_begin(&rt, false);
 }
 
 static void set_up(void)
@@ -317,7 +317,7 @@ static void set_up(void)
 	ck_assert_int_eq(loop_new(&loop, NULL), 0);
 	end = loop_timer_new(loop, "test", on_end, loop);
 	rt = (struct runtime){.loop = loop, .conf = conf, .identity = &identity};
-	start_address(true);
+	start_address();
 	host = cluster_host_new(&config);
 	list(0x2f, "mgt2", "https://10.0.0.2:13003", false, true);
 }
@@ -672,7 +672,7 @@ static void start_agent(enum crash crash)
 			memset(&members, 0, sizeof(members));
 	}
 	cluster_host_free(host);
-	start_address(false);
+	start_address();
 	host = cluster_host_new(&config);
 	quorum = current = false;
 	state = "starting";

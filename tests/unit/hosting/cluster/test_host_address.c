@@ -381,6 +381,16 @@ START_TEST(a_server_returns_to_its_home_without_waiting_for_a_quorum)
 }
 END_TEST
 
+START_TEST(a_replacement_does_not_inherit_the_address_of_a_dead_server)
+{
+	list("mgt1", "https://10.0.5.1:13003");
+	list("mgt2", "https://10.0.0.2:13003");
+	own_address_begin(&rt, true);
+	ck_assert_str_eq(update(), "10.0.0.1");
+	ck_assert_ptr_null(own_address_missing(rt.own));
+}
+END_TEST
+
 static const struct {
 	const char *format; /* of the file, after the collective's id */
 	const char *address;
@@ -455,6 +465,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_server_returns_to_its_home_without_waiting_for_a_quorum);
 	tcase_add_loop_test(
 		t, a_stored_home_counts_if_it_is_whole_and_this_members, 0, ARRAY_SIZE(files));
+	tcase_add_test(t, a_replacement_does_not_inherit_the_address_of_a_dead_server);
 	tcase_add_test(t, a_member_follows_the_only_voter);
 	suite_add_tcase(s, t);
 	return s;
