@@ -35,9 +35,10 @@
 #include "record/etcd_records.h"
 #include "supervisor/status.h"
 
-#define SOON   (100 * USEC_PER_MSEC) /* while etcd waits for what other members say */
-#define PERIOD (5 * USEC_PER_SEC)
-#define PAUSE  (50 * USEC_PER_MSEC) /* between two looks, also while much changes */
+#define SOON	       (100 * USEC_PER_MSEC) /* while etcd waits for what other members say */
+#define PERIOD	       (5 * USEC_PER_SEC)
+#define ADDRESS_PERIOD USEC_PER_SEC	    /* while this server lacks its address */
+#define PAUSE	       (50 * USEC_PER_MSEC) /* between two looks, also while much changes */
 /* Each write to the database counts as a change, and a poll lists this server's addresses and derives keys. After so many
  * polls without a rest, the pause is longer. */
 #define BUSY_POLLS 40
@@ -218,6 +219,9 @@ static void cluster_look(struct cluster *c)
 	if (c->opening.timer)
 		return;
 	cluster_host_update(c->host, &c->members);
+	if (*own_address_choice(c->config.rt->own)->missing)
+		loop_timer_at(
+			c->look, usec_min(loop_timer_due(c->look), c->looked_at + ADDRESS_PERIOD));
 	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_address(c->host));
 	cluster_controller_changed(c->controller);
 	snapshots_update(c->snapshots, &c->members);

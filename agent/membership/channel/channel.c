@@ -56,6 +56,7 @@ struct peer {
 	char member[NAME_MAX_LEN + 1];
 	char *dialled;			/* address and port; NULL: the member is known */
 	char key[PRIVKEY_HASH_LEN + 1]; /* in the registry */
+	char *address;			/* in the registry, when this member has connected */
 	bool accepted;			/* the other member has connected */
 	bool linked;			/* the link has the connection */
 	bool greeted;
@@ -79,6 +80,7 @@ static void peer_free(struct peer *peer)
 	loop_timer_free(peer->timer);
 	link_free(peer->connection);
 	free(peer->dialled);
+	free(peer->address);
 	free(peer);
 }
 
@@ -361,6 +363,8 @@ static void peer_fail(struct peer *peer, int rc, const char *why)
 		stream_free(TAKE(peer->handshake));
 		memcpy(peer->member, next.name, sizeof(peer->member));
 		memcpy(peer->key, next.key, sizeof(peer->key));
+		free(peer->address);
+		peer->address = xstrdup(next.address);
 		loop_timer_after(peer->timer, CHANNEL_TIMEOUT);
 		rc = net_connect_new(&peer->connect, channel->config.loop, next.address, next.port,
 			CONNECT_TIMEOUT, peer_on_connect, peer, &err);
@@ -411,20 +415,25 @@ int channel_open_with(struct link_stream **ret, struct channel *channel, const c
 	} else if (detour) {
 		return err_set(err, -EHOSTUNREACH, "no other member can forward to %s", member);
 	}
+	/* A connection to a former address of the member ends with its network, so it gets no new streams. */
 	list_foreach (peer, &channel->peers, link) {
 		if (!peer->accepted && !peer->dialled && !peer->probe &&
+			text_eq(peer->address, found.address) &&
 			(peer->greeted || peer->any_forwarder == (outer != NULL)) &&
 			text_eq(peer->member, found.name) && text_eq(peer->key, found.key) &&
 			link_usable(peer->connection))
 			usable = peer;
 	}
-	if (flags & CHANNEL_BY_NAME)
-		snprintf(found.address, sizeof(found.address), "%s", found.name);
 	if (!usable) {
+		CLEANUP(freep) char *address = xstrdup(found.address);
+
+		if (flags & CHANNEL_BY_NAME)
+			snprintf(found.address, sizeof(found.address), "%s", found.name);
 		rc = channel_connect(&usable, channel, &found, err);
 		if (rc < 0)
 			return rc;
 		usable->any_forwarder = outer;
+		usable->address = TAKE(address);
 	}
 	usable->used = true;
 	usable->kept |= !(flags & CHANNEL_RARE);

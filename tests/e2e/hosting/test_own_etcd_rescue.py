@@ -434,9 +434,10 @@ def test_f97_a_rescue_that_waits_ends_when_the_majority_is_back(waiting, off):
     if off:
         mgt3.power_on()
     site.settled([mgt1, mgt2, mgt3])
+    # Until then the supervisor may run the rescued etcd, which wait_voters() takes for the voter.
+    wait_until(lambda: not os.path.exists(mgt3.path("cfg", "rescue")), 60, "the rescue to be given up")
     site.wait_voters(3)
     assert [m.run("nodelist") for m in (mgt1, mgt2, mgt3)] == ["n1\nn2\n"] * 3
-    assert not os.path.exists(mgt3.path("cfg", "rescue"))
 
 
 @pytest.mark.takes(60)
