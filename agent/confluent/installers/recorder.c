@@ -37,6 +37,7 @@ struct recorder {
 	int64_t init;
 	usec_t steady_at; /* when the writes so far would have ended at the steady interval */
 	json *diskless;
+	bool floats; /* see recorder_set_floats() */
 	struct loop_timer *timer;
 	struct etcd_call *call;
 };
@@ -141,7 +142,7 @@ static void recorder_update(struct recorder *r, const char *boot)
 					    .offline_at = went ? went->at : 0,
 				    });
 	/* A server that has just returned does not have its address yet. */
-	r->list.floats = r->list.n > 0 && (r->list.floats || address_subnet_floats());
+	r->list.floats = r->list.n > 0 && (r->list.floats || r->floats || address_subnet_floats());
 	value = installers_encode(&r->list);
 	recorder_write(r, name, value);
 	if (member_leads(r->member))
@@ -182,6 +183,11 @@ void recorder_set_diskless(struct recorder *r, const json *profiles)
 	json_free(r->diskless);
 	r->diskless = json_clone(profiles);
 	recorder_schedule(r, 0);
+}
+
+void recorder_set_floats(struct recorder *r, bool floats)
+{
+	r->floats = floats;
 }
 
 /* Returns it in ticks since the kernel's start; 0: it is not known. */

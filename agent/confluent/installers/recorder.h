@@ -24,6 +24,8 @@ void recorder_free(struct recorder *recorder); /* NULL is fine */
 void recorder_add(struct recorder *recorder, const char *node, int64_t revision);
 /* Copies installers_facts.diskless. */
 void recorder_set_diskless(struct recorder *recorder, const json *profiles);
+/* The web server sends nodes to an address that keepalived moves. */
+void recorder_set_floats(struct recorder *recorder, bool floats);
 bool recorder_is_diskless(const struct recorder *recorder, const char *profile);
 
 /* Decodes the record of the member with this name, if the cache has one. */

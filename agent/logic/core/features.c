@@ -15,6 +15,7 @@ static const char *const first_release[FEATURES] = {
 	[FEATURE_PLAIN_PROBES] = "0.4",
 	[FEATURE_CIPHER_SUITES] = "0.5",
 	[FEATURE_PREFERENCES] = "0.5",
+	[FEATURE_FLOATING] = "0.8",
 };
 
 bool release_can(const char *version, enum feature feature)

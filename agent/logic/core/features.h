@@ -21,6 +21,7 @@ enum feature {
 	FEATURE_CIPHER_SUITES, /* it offers more than one in the TLS handshake */
 	FEATURE_PREFERENCES, /* as the leader, it rebalances by a noderange and by preferred managers */
 	FEATURE_PLAIN_PROBES, /* it does not count a connection without TLS as a joiner that was refused */
+	FEATURE_FLOATING, /* it shares which floating addresses it holds */
 	FEATURES
 };
 

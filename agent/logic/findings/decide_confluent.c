@@ -1,11 +1,12 @@
 /*
- * What has to be equal on all members that have confluent.
+ * What the members that have confluent must agree on: versions, keys, and who holds a floating address.
  */
 #include "config.h"
 #include "findings/decide.h"
 
 #include <stddef.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 
 #define NAMED_MAX  4 /* members for each value */
@@ -79,4 +80,20 @@ void decide_site_differs(const struct facts *facts, enum finding_id id, struct f
 
 	if (describe(&b, facts, offsetof(struct member_facts, site), false))
 		findings_add(list, id, NULL, 0, buf_cstr(&b));
+}
+
+void decide_floating_unheld(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->unheld.address)
+		findings_add_named(list, id, NULL, 0, f->unheld.address, f->unheld.members);
+}
+
+void decide_floating_shared(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	CLEANUP(freep) char *detail = NULL;
+
+	if (!f->shared.address)
+		return;
+	detail = xasprintf("%s: %s", f->shared.address, f->shared.members);
+	findings_add(list, id, NULL, 0, detail);
 }

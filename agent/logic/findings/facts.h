@@ -80,6 +80,11 @@ struct casualty_facts {
 	bool moved; /* the server's address has, so they may yet */
 };
 
+/* As struct holders_fault. address NULL: there is no such fault. */
+struct floating_facts {
+	const char *address, *members;
+};
+
 /* A server of an external etcd, in the words of the operation `status`. */
 struct etcd_server_facts {
 	const char *name, *url, *role, *state;
@@ -112,6 +117,10 @@ struct own_facts {
 	const char *confluent;		    /* its version */
 	const char *listen, *pyghmi, *site; /* as in struct member_facts */
 	const char *unreached;
+	const char *floating,
+		*floating_held;	     /* the addresses that it expects, and holds, with commas */
+	const char *only_floats;     /* one in whose subnet it has no fixed address */
+	const char *no_floating;     /* all of them, if it then holds none */
 	const char *address_missing; /* with the substitute, if it uses one */
 	bool behind;
 };
@@ -139,6 +148,7 @@ struct facts {
 	struct node_facts nodes;
 	struct casualty_facts *casualties;
 	size_t n_casualties;
+	struct floating_facts unheld, shared;
 	struct etcd_facts etcd;
 	struct stopping_tolerance tolerance;
 };

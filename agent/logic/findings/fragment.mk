@@ -3,5 +3,6 @@ agent_libagent_a_SOURCES += \
 	%D%/decide_dependencies.c %D%/dependencies.h \
 	%D%/facts.h \
 	%D%/findings.c %D%/findings.def %D%/findings.h \
+	%D%/holders.c %D%/holders.h \
 	%D%/merge.c %D%/merge.h \
 	%D%/verdict.c %D%/verdict.h

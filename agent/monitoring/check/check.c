@@ -61,6 +61,7 @@ static const struct {
 	{"problems/web", FINDING_WEB_SERVER},
 	{"problems/certificate", FINDING_WEB_CERTIFICATE},
 	{"problems/floating", FINDING_FLOATING_CERTIFICATE},
+	{"problems/unnamed", FINDING_FLOATING_UNUSED},
 	{"problems/address", FINDING_FLOATING_MEMBER},
 	{"problems/tftp", FINDING_TFTP},
 	{"problems/ports", FINDING_BOOT_PORTS},
@@ -160,6 +161,10 @@ static void check_on_report(const json *report, void *arg)
 	}
 	if (json_at(report, "diskless") && check->env.parts->recorder)
 		recorder_set_diskless(check->env.parts->recorder, json_at(report, "diskless"));
+	if (json_at(report, "named"))
+		status_set_named(check->env.status, json_at(report, "named"));
+	if (json_at(report, "named") && check->env.parts->recorder)
+		recorder_set_floats(check->env.parts->recorder, report_flag(report, "floats"));
 	check_publish(check, report);
 }
 

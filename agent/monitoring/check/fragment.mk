@@ -8,4 +8,5 @@ agent_libagent_a_SOURCES += \
 	%D%/name_survey.c %D%/name_survey.h \
 	%D%/pending.c %D%/pending.h \
 	%D%/resolver.c %D%/resolver.h \
-	%D%/survey.c %D%/survey.h
+	%D%/survey.c %D%/survey.h \
+	%D%/web_config.c %D%/web_config.h

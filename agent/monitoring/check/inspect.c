@@ -31,6 +31,7 @@
 #include "bridge/enabled.h"
 #include "check/boot_image.h"
 #include "check/resolver.h"
+#include "check/web_config.h"
 #include "conf/conf.h"
 #include "follow/ssh_key.h"
 #include "identity/address.h"
@@ -495,6 +496,28 @@ static void ports_connect_web(struct inspection *in, const struct address_list *
 			return;
 	}
 	inspect_problem(in, "web", "nothing is listening on port 443");
+}
+
+/* With the recipe of release 0.7.0, confluent itself names the floating address. */
+static void inspect_floating(struct inspection *in)
+{
+	CLEANUP(address_survey_freep) struct address_survey *kernel = address_survey_new();
+	json *list = json_set(in->report, "named", json_new_array());
+	struct floating moved, named;
+	bool floats = false;
+
+	floating_read_active(&moved);
+	web_config_read(&named, "/etc");
+	for (size_t i = 0; i < named.n; i++) {
+		json_add_str(list, named.at[i]);
+		floats |= floating_has(&moved, named.at[i]);
+	}
+	json_set_bool(in->report, "floats", floats);
+	if (floats || moved.script == FLOATING_SCRIPT_OTHER ||
+		address_survey_only_floats(kernel, &moved))
+		return;
+	for (size_t i = 0; i < moved.n; i++)
+		inspect_problem(in, "unnamed", "%s", moved.at[i]);
 }
 
 static void inspect_ports(struct inspection *in, bool full)
@@ -1088,6 +1111,7 @@ static void inspect_all(struct inspection *in)
 			inspect_pyghmi(in);
 			inspect_path(in);
 			inspect_keys(in);
+			inspect_floating(in);
 		}
 		if (serves && json_at(in->report, "uuid"))
 			inspect_ports(in, full);

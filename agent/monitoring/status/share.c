@@ -48,8 +48,10 @@ static const char *share_behind(const struct own_facts *facts)
 static void share_encode(
 	const struct findings *own, const struct own_facts *facts, struct buf *value)
 {
-	for (size_t n = own->n;
-		n || facts->confluent || facts->listen || facts->site || facts->unreached; n--) {
+	const bool has_facts = facts->confluent || facts->listen || facts->site ||
+			       facts->unreached || facts->floating;
+
+	for (size_t n = own->n; n || has_facts; n--) {
 		CLEANUP(json_freep) json *record = json_new_object();
 		json *list;
 
@@ -62,6 +64,10 @@ static void share_encode(
 			json_set_str(record, "site", facts->site);
 		if (facts->unreached)
 			json_set_str(record, "unreached", facts->unreached);
+		if (facts->floating)
+			json_set_str(record, "floating", facts->floating);
+		if (facts->floating_held)
+			json_set_str(record, "floating_held", facts->floating_held);
 		list = json_set(record, "findings", json_new_array());
 		for (size_t i = 0; i < n; i++)
 			json_add(list, finding_to_json(&own->at[i]));

@@ -15,6 +15,7 @@
 #include "member/member.h"
 #include "status/dependency_watch.h"
 #include "status/first_access.h"
+#include "status/floating_watch.h"
 #include "status/gather.h"
 #include "status/local_files.h"
 #include "status/neighbours.h"
@@ -33,6 +34,7 @@ struct status {
 	struct dependency_watch *watch;
 	struct survivor *survivor;
 	struct first_access *first_access;
+	struct floating_watch *floating;
 	struct loop_timer *timer;
 	usec_t decided_at;
 	struct list questions;
@@ -68,6 +70,7 @@ static void status_decide_own(struct status *s, struct gather *g)
 	if (g->member) {
 		g->survivor = status_survivor(s);
 		gather_own(g);
+		floating_watch_gather_own(s->floating, g);
 		dependency_watch_gather(status_watch(s), g);
 	} else if (!s->env.rt->identity->bundle) {
 		status_refresh_standalone(s, loop_now(s->env.rt->loop) - PERIOD);
@@ -115,6 +118,7 @@ void status_decide(struct status *s, struct gather *g)
 		gather_members(g);
 		gather_nodes(g);
 		gather_casualties(g);
+		floating_watch_gather(s->floating, g);
 		gather_etcd(g);
 		share_read(g);
 		gather_tolerance(g);
@@ -142,6 +146,7 @@ static void status_on_timer(void *arg)
 	status_decide_own(s, &g);
 	findings_finish(&g.findings, g.facts.silence);
 	share_update(s->share, &g.findings, &g.facts.own);
+	floating_watch_update(s->floating, &g);
 }
 
 void status_changed(struct status *s)
@@ -167,6 +172,11 @@ void status_set_installation(struct status *s, const char *pyghmi, const char *s
 	s->pyghmi = xstrdup_null(pyghmi);
 	s->site = xstrdup_null(site);
 	status_changed(s);
+}
+
+void status_set_named(struct status *s, const json *addresses)
+{
+	floating_watch_set_named(s->floating, addresses);
 }
 
 /* ---- answers ---- */
@@ -471,6 +481,7 @@ struct status *status_new(const struct status_env *env)
 	s->env = *env;
 	list_init(&s->questions);
 	s->first_access = first_access_new(env->rt);
+	s->floating = floating_watch_new();
 	s->timer = loop_timer_new(env->rt->loop, "findings", status_on_timer, s);
 	return s;
 }
@@ -495,6 +506,7 @@ void status_free(struct status *s)
 		free(s->reported[i]);
 	free(s->pyghmi);
 	free(s->site);
+	floating_watch_free(s->floating);
 	first_access_free(s->first_access);
 	loop_timer_free(s->timer);
 	free(s);

@@ -38,6 +38,8 @@ void status_report(struct status *status, enum finding_id id, const char *detail
 bool status_is_common(struct status *status, enum finding_id id);
 /* What is compared with the other members, as in struct member_facts. Copies both; NULL: not known. */
 void status_set_installation(struct status *status, const char *pyghmi, const char *site);
+/* As floating_watch_set_named(). */
+void status_set_named(struct status *status, const json *addresses);
 
 /* True: this member's polls have begun at `since` or later, and have ended. Otherwise it begins them: call it again soon.
  * all: not only that of its files and its next start. There must be a member. */

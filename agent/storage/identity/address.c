@@ -279,6 +279,33 @@ const char *address_survey_near(
 	return lasting_of(s->all, s->n, in_network ? in_network : on_interface)->text;
 }
 
+static bool survey_has_fixed(const struct address_survey *s, const char *neighbour)
+{
+	const int family = strchr(neighbour, ':') ? AF_INET6 : AF_INET;
+	unsigned char bytes[sizeof(struct in6_addr)] = {0};
+
+	if (inet_pton(family, neighbour, bytes) != 1)
+		return false;
+	for (size_t i = 0; i < s->n; i++) {
+		const struct local_address *a = &s->all[i];
+
+		if (a->info.ifa_family == family && a->tenure != TENURE_VIRTUAL &&
+			network_contains(a, bytes))
+			return true;
+	}
+	return false;
+}
+
+const char *address_survey_only_floats(
+	const struct address_survey *s, const struct floating *floating)
+{
+	for (size_t i = 0; i < floating->n && floating->script == FLOATING_SCRIPT_FORMER; i++) {
+		if (!survey_has_fixed(s, floating->at[i]))
+			return floating->at[i];
+	}
+	return NULL;
+}
+
 uint64_t address_survey_digest(const struct address_survey *s)
 {
 	static const struct hash_key fixed;

@@ -15,6 +15,8 @@
 #define ADDRESS_LIST_MAX  16
 #define ADDRESS_PLACE_MAX 24
 
+struct floating;
+
 struct address_list {
 	size_t n;
 	char *at[ADDRESS_LIST_MAX]; /* the preferred one first; at least one */
@@ -51,6 +53,10 @@ const char *address_survey_successor(const struct address_survey *survey, const 
  * `address` was; "": not known. */
 const char *address_survey_near(
 	const struct address_survey *survey, const char *address, const char *place);
+/* Returns one of these addresses in whose subnet this server has no fixed one, if keepalived follows the recipe of release
+ * 0.7.0. The string belongs to `floating`. */
+const char *address_survey_only_floats(
+	const struct address_survey *survey, const struct floating *floating);
 /* It is the same for the same addresses. */
 uint64_t address_survey_digest(const struct address_survey *survey);
 

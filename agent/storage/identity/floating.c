@@ -35,7 +35,7 @@ bool floating_has(const struct floating *floating, const char *address)
 	return false;
 }
 
-static void parse_address(struct floating *found, const char *word)
+void floating_add(struct floating *found, const char *word)
 {
 	CLEANUP(freep) char *text = xstrndup(word, strcspn(word, "/}"));
 	const int family = strchr(text, ':') ? AF_INET6 : AF_INET;
@@ -69,6 +69,16 @@ static bool parser_meets(const struct parser *p, const char *condition)
 	return *condition == '^' ? !text_eq(condition + 1, p->host) : text_eq(condition, p->host);
 }
 
+static void parse_script(struct floating *found, const char *path)
+{
+	const char *name = path ? strrchr(path, '/') : NULL;
+
+	if (text_eq(name, "/serves-nodes"))
+		found->script = FLOATING_SCRIPT_FORMER;
+	else if (text_eq(name, "/collective-serves-nodes"))
+		found->script = FLOATING_SCRIPT_PRESENT;
+}
+
 static void parse_line(struct parser *p, const char *path, char *line)
 {
 	bool first = true; /* later words of a line may be a broadcast address or a peer */
@@ -84,11 +94,13 @@ static void parse_line(struct parser *p, const char *path, char *line)
 			if (word)
 				parse_include(p, path, word);
 			return;
+		} else if (first && text_eq(word, "script")) {
+			parse_script(p->found, text_take_word(&rest, BLANKS));
 		} else if (text_starts(word, "virtual_ipaddress")) {
 			p->in_block = true;
 		} else {
 			if (first && p->in_block)
-				parse_address(p->found, word);
+				floating_add(p->found, word);
 			if (strchr(word, '}') && !strstr(word, "${"))
 				p->in_block = false;
 			first = text_eq(word, "{");
@@ -114,6 +126,7 @@ void floating_read(struct floating *ret, const char *path)
 	struct parser p = {.found = ret};
 
 	ret->n = 0;
+	ret->script = FLOATING_SCRIPT_OTHER;
 	(void)gethostname(p.host, sizeof(p.host) - 1);
 	p.host[strcspn(p.host, ".")] = '\0';
 	parse_file(&p, path);
@@ -122,6 +135,7 @@ void floating_read(struct floating *ret, const char *path)
 void floating_read_active(struct floating *ret)
 {
 	ret->n = 0;
+	ret->script = FLOATING_SCRIPT_OTHER;
 	if (file_exists("/run/keepalived.pid") ||
 		file_exists("/etc/systemd/system/multi-user.target.wants/keepalived.service"))
 		floating_read(ret, FLOATING_CONF);

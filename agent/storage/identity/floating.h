@@ -15,12 +15,22 @@
 #define FLOATING_CONF "/etc/keepalived/keepalived.conf"
 #define FLOATING_MAX  256
 
+/* The health script in keepalived's configuration. */
+enum floating_script {
+	FLOATING_SCRIPT_OTHER,	/* none of this package: the addresses may have any purpose */
+	FLOATING_SCRIPT_FORMER, /* that of release 0.7.0 */
+	FLOATING_SCRIPT_PRESENT,
+};
+
 struct floating {
 	char at[FLOATING_MAX][INET6_ADDRSTRLEN]; /* as inet_ntop() writes them */
 	size_t n;
+	enum floating_script script;
 };
 
 void floating_read(struct floating *ret, const char *path);
+/* Ignores what is no address, with or without a prefix length, and what is there already. */
+void floating_add(struct floating *floating, const char *word);
 bool floating_has(const struct floating *floating, const char *address);
 /* Finds none unless keepalived runs or starts at boot. Some distributions install a sample configuration that nobody uses. */
 void floating_read_active(struct floating *ret);

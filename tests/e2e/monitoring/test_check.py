@@ -16,7 +16,7 @@ from harness.confluent import CONFLUENT
 from harness.deploying import DeadMount, Deployers, run
 from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE
-from harness.keepalived import mount_configuration
+from harness.keepalived import HEALTH, mount_configuration
 from harness.required import missing
 from harness.wait import wait_until
 
@@ -246,6 +246,21 @@ def test_floating_addresses_have_to_be_in_the_certificate_and_not_those_of_membe
     expect_finding("floating_certificate", report, "mgt3", "lacks 10.88.0.1, which")
     expect_finding("floating_member", report, "mgt3", three.agent.host.ip)
     assert len(report["findings"]) == 2
+
+
+@pytest.mark.stand_in
+@pytest.mark.parametrize("named", ["", "10.88.0.1"], ids=["fixed", "floating"])
+def test_a_server_with_keepalived_has_to_name_a_floating_address(stand_ins, named):
+    one, _, three = stand_ins.servers
+    three.shell(mount_configuration(three.agent, "10.88.0.1/24", script=HEALTH, named=named))
+    try:
+        report = check(one.agent)
+    finally:
+        three.shell("umount -l /etc")
+    if named:
+        assert found(report) == [("floating_certificate", "mgt3")]
+    else:
+        expect_finding("floating_unused", report, "mgt3", "not to one of 10.88.0.1")
 
 
 def test_pending_nodes_that_cannot_boot_are_named(dep):

@@ -122,6 +122,23 @@ START_TEST(ports)
 }
 END_TEST
 
+START_TEST(addresses_are_missing_or_shared)
+{
+	facts.own.address_missing = "10.0.0.1, and uses 192.0.2.1 instead";
+	expect_finding("address_missing", "mgt1 does not have its address 10.0.0.1, and uses 192");
+	facts.unheld = (struct floating_facts){"10.1.0.12", "mgt2"};
+	expect_finding("floating_unheld", "holds the floating address 10.1.0.12");
+	ck_assert(strstr(list.at[0].remedy, "On mgt2: systemctl restart keepalived"));
+	facts.shared = (struct floating_facts){"10.1.0.12", "mgt1,mgt2"};
+	expect_finding("floating_shared", "10.1.0.12: mgt1,mgt2");
+	facts.own.no_floating = "10.1.0.1,10.1.0.2";
+	expect_finding("floating_none", "holds none of 10.1.0.1,10.1.0.2");
+	facts.own.only_floats = "10.1.0.1";
+	expect_finding("floating_only", "no fixed address in the subnet of 10.1.0.1");
+	ck_assert_int_eq(list.at[0].level, LEVEL_NOTICE);
+}
+END_TEST
+
 START_TEST(the_next_member_differs)
 {
 	d->neighbour = (struct neighbour_facts){.member = "mgt2", .ahead = -5 * S};
@@ -257,6 +274,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, writes_and_space_in_etcd);
 	tcase_add_test(t, the_built_in_etcd);
 	tcase_add_test(t, ports);
+	tcase_add_test(t, addresses_are_missing_or_shared);
 	tcase_add_test(t, the_next_member_differs);
 	tcase_add_test(t, disks);
 	tcase_add_test(t, keys_and_configuration);

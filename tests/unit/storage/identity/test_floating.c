@@ -50,12 +50,35 @@ START_TEST(only_virtual_addresses_are_found)
 }
 END_TEST
 
+static const struct {
+	const char *conf;
+	enum floating_script script;
+} scripts[] = {
+	{"script \"/usr/libexec/keepalived/collective-serves-nodes\"", FLOATING_SCRIPT_PRESENT},
+	{"vrrp_script a { script /usr/share/collective/serves-nodes\r\n}", FLOATING_SCRIPT_FORMER},
+	{"# script /usr/share/collective/serves-nodes\nscript /bin/true\nscript",
+		FLOATING_SCRIPT_OTHER},
+};
+
+START_TEST(the_health_script_tells_the_recipe)
+{
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *path = save(folder, "keepalived.conf", scripts[_i].conf);
+	struct floating found;
+
+	floating_read(&found, path);
+	test_folder_remove(folder);
+	ck_assert_int_eq(found.script, scripts[_i].script);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("identity/floating");
 	TCase *tcase = tcase_create("floating");
 
 	tcase_add_loop_test(tcase, only_virtual_addresses_are_found, 0, ARRAY_SIZE(cases));
+	tcase_add_loop_test(tcase, the_health_script_tells_the_recipe, 0, ARRAY_SIZE(scripts));
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

@@ -1,0 +1,159 @@
+#include "config.h"
+#include "status/floating_watch.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "conf/conf.h"
+#include "copy/replica.h"
+#include "core/features.h"
+#include "core/roster.h"
+#include "findings/holders.h"
+#include "identity/address.h"
+#include "identity/floating.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "model/keys.h"
+#include "status/gather.h"
+
+/* For two members to notice a move and to share it. A dead member's record stays for member.ttl more. */
+#define SETTLE (15 * USEC_PER_SEC)
+/* The comparison is quadratic. A site has about three addresses for each of three servers in a rack. */
+#define HOLDINGS_MAX 2048
+
+struct floating_watch {
+	json *named;
+	struct holders holders;
+};
+
+/* ---- this server ---- */
+
+void floating_watch_set_named(struct floating_watch *w, const json *named)
+{
+	json_free(w->named);
+	w->named = json_clone(named);
+}
+
+void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
+{
+	struct own_facts *own = &g->facts.own;
+	CLEANUP(address_survey_freep) struct address_survey *kernel = NULL;
+	char *expected = NULL, *held = NULL;
+	struct floating floating;
+	const char *bare;
+	const json *it;
+
+	floating_read_active(&floating);
+	if (floating.script == FLOATING_SCRIPT_OTHER)
+		floating.n = 0;
+	json_foreach (it, w->named) {
+		if (json_text(it))
+			floating_add(&floating, json_text(it));
+	}
+	if (!floating.n)
+		return;
+	kernel = address_survey_new();
+	for (size_t i = 0; i < floating.n; i++) {
+		stopping_add_name(&expected, floating.at[i]);
+		if (address_survey_place(kernel, floating.at[i]))
+			stopping_add_name(&held, floating.at[i]);
+	}
+	own->floating = gather_keep(g, expected);
+	own->floating_held = gather_keep(g, held);
+	bare = address_survey_only_floats(kernel, &floating);
+	own->only_floats = gather_keep(g, xstrdup_null(bare));
+	own->no_floating = own->only_floats && !held ? own->floating : NULL;
+}
+
+/* ---- all members ---- */
+
+struct reading {
+	struct gather *g;
+	struct holding *all;
+	size_t n;
+	bool complete;
+};
+
+static void reading_on_record(const struct store_kv *kv, void *arg)
+{
+	struct reading *r = arg;
+	const struct roster_member *m =
+		roster_find(member_roster(r->g->member), kv->key + strlen(KEY_STATUS));
+	CLEANUP(json_freep) json *record = NULL;
+	const char *expected, *held;
+	char *rest, *address;
+
+	if (!m || !m->is_active)
+		return;
+	/* Most sites have no keepalived, and this runs after each change. */
+	if (!strstr(kv->value, "\"floating\"") ||
+		json_parse(kv->value, kv->value_len, &record, NULL) < 0) {
+		r->complete &= !text_starts(kv->value, "{\"behind\":true");
+		return;
+	}
+	expected = json_text(json_get(record, "floating"));
+	held = json_text(json_get(record, "floating_held"));
+	rest = xstrdup(expected ? expected : "");
+	gather_keep(r->g, rest);
+	while ((address = text_take_word(&rest, ", "))) {
+		r->complete &= r->n < HOLDINGS_MAX;
+		if (!conf_is_ip(address) || r->n == HOLDINGS_MAX)
+			continue;
+		r->all = xgrow(r->all, r->n, sizeof(*r->all));
+		r->all[r->n++] =
+			(struct holding){m->name, address, stopping_has_name(held, address)};
+	}
+}
+
+static bool members_all_report(const struct roster *roster)
+{
+	const struct roster_member *all[ROSTER_MAX];
+	unsigned n = MIN(roster_list(roster, ROSTER_ACTIVE, NULL, all, ROSTER_MAX), ROSTER_MAX);
+
+	for (unsigned i = 0; i < n; i++) {
+		if (!member_can(all[i], FEATURE_FLOATING))
+			return false;
+	}
+	return true;
+}
+
+void floating_watch_update(struct floating_watch *w, struct gather *g)
+{
+	struct reading r = {.g = g, .complete = true};
+
+	if (g->facts.quorum)
+		replica_each_below(member_replica(g->member), KEY_STATUS, reading_on_record, &r);
+	r.complete = r.complete && r.n && members_all_report(member_roster(g->member));
+	holders_update(&w->holders, r.all, r.n, r.complete, loop_now(g->env->rt->loop));
+	free(r.all);
+}
+
+static struct floating_facts fault_facts(const struct holders_fault *fault, const struct gather *g)
+{
+	const struct runtime *rt = g->env->rt;
+
+	if (loop_now(rt->loop) - fault->since < rt->conf->member.ttl + SETTLE)
+		return (struct floating_facts){0};
+	return (struct floating_facts){fault->address, fault->members};
+}
+
+void floating_watch_gather(const struct floating_watch *w, struct gather *g)
+{
+	g->facts.unheld = fault_facts(&w->holders.unheld, g);
+	g->facts.shared = fault_facts(&w->holders.shared, g);
+}
+
+struct floating_watch *floating_watch_new(void)
+{
+	return xcalloc(1, sizeof(struct floating_watch));
+}
+
+void floating_watch_free(struct floating_watch *w)
+{
+	if (!w)
+		return;
+	holders_done(&w->holders);
+	json_free(w->named);
+	free(w);
+}

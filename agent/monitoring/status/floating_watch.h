@@ -1,0 +1,26 @@
+/*
+ * struct floating_watch: the facts about keepalived's addresses (identity/floating.h).
+ *
+ * A member expects the addresses of a keepalived that uses this package's health script, and those that its web server names.
+ * It shares them in status/MEMBER, with those that it holds, and every member compares these records (findings/holders.h).
+ */
+#ifndef STATUS_FLOATING_WATCH_H
+#define STATUS_FLOATING_WATCH_H
+
+#include "wire/json.h"
+
+struct gather;
+
+struct floating_watch *floating_watch_new(void);
+/* NULL is fine. */
+void floating_watch_free(struct floating_watch *watch);
+/* Copies the array of addresses that the web server names (check/web_config.h). */
+void floating_watch_set_named(struct floating_watch *watch, const json *named);
+/* Adds the facts about this server. */
+void floating_watch_gather_own(const struct floating_watch *watch, struct gather *g);
+/* Compares the records of all members. Call it every few seconds. */
+void floating_watch_update(struct floating_watch *watch, struct gather *g);
+/* Adds the faults that have lasted. */
+void floating_watch_gather(const struct floating_watch *watch, struct gather *g);
+
+#endif

@@ -1,0 +1,45 @@
+"""The status watches keepalived's addresses. confluent/test_floating_addresses.py has the real keepalived."""
+
+import pytest
+
+from harness.findings import findings, wait_finding, wait_no_finding
+from harness.firewall import on
+from harness.keepalived import FORMER_HEALTH, HEALTH, mount_configuration
+from harness.networks import Namespaces
+
+DEADLINE = 90  # a fault has to last 15 s longer than a lease
+
+
+def configured(*addresses, script):
+    def prepare(agent):
+        mount = mount_configuration(agent, *addresses, script=script)
+        agent.enter = [*agent.enter, "unshare", "--mount", "sh", "-c", f'{mount} && exec "$@"', "sh"]
+    return prepare
+
+
+@pytest.mark.essential
+@pytest.mark.takes(40)
+@pytest.mark.usefixtures("short_leases")
+def test_addresses_that_nobody_or_several_hold_are_reported(new_site):
+    site = new_site(network=Namespaces(), confluent=None)
+    members = mgt1, mgt2 = site.grown(2, prepare=configured("10.77.0.111/24", "10.77.0.112/24", script=HEALTH))
+    for member in members:
+        on(member, "ip", "address", "add", "10.77.0.111/24", "dev", "wire")
+    assert wait_finding(mgt2, "floating_shared", deadline=DEADLINE)["text"].endswith("10.77.0.111: mgt1,mgt2")
+    assert wait_finding(mgt1, "floating_unheld", deadline=DEADLINE)["text"].endswith("10.77.0.112")
+    on(mgt2, "ip", "address", "delete", "10.77.0.111/24", "dev", "wire")
+    on(mgt2, "ip", "address", "add", "10.77.0.112/24", "dev", "wire")
+    wait_no_finding(mgt1, "floating_shared")
+    wait_no_finding(mgt1, "floating_unheld")
+    assert not findings(mgt1, "floating_only")
+
+
+def test_a_server_with_the_former_recipe_is_told_the_way_to_the_new_one(new_site):
+    site = new_site(network=Namespaces(), confluent=None)
+    mgt1, _ = site.found(prepare=configured("10.88.0.1/24", script=FORMER_HEALTH))
+    assert wait_finding(mgt1, "floating_none")["level"] == "warning"
+    on(mgt1, "ip", "address", "add", "10.88.0.1/24", "dev", "wire")
+    wait_no_finding(mgt1, "floating_none")
+    assert "From the recipe of 0.7.0" in wait_finding(mgt1, "floating_only")["remedy"]
+    on(mgt1, "ip", "address", "add", "10.88.0.21/24", "dev", "wire")
+    wait_no_finding(mgt1, "floating_only")
