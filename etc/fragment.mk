@@ -1,7 +1,8 @@
 # Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks.
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
 	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
-	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/profile/typed etc/keepalived/keepalived.conf
+	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/profile/typed etc/keepalived/keepalived.conf \
+	etc/keepalived/floating/keepalived.conf
 EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf etc/firewalld.xml
 CLEANFILES += $(ETC_MADE)
 
@@ -10,6 +11,7 @@ $(ETC_MADE): %: %.in Makefile
 		-e 's,@sysconfdir[@],$(sysconfdir),g' \
 		-e 's,@localstatedir[@],$(localstatedir),g' \
 		-e 's,@pkgdatadir[@],$(pkgdatadir),g' \
+		-e 's,@keepaliveddir[@],$(keepaliveddir),g' \
 		-e 's,@NODE_COMMANDS[@],$(NODE_COMMANDS),g' \
 		-e 's,@bindir[@],$(bindir),g' \
 		-e 's,@sbindir[@],$(sbindir),g' $< > $@
@@ -17,11 +19,19 @@ $(ETC_MADE): %: %.in Makefile
 # Administrators enable them with links in hooks.d.
 hooksdir = $(pkgdatadir)/hooks
 dist_hooks_SCRIPTS = etc/hooks/conserver etc/hooks/open-console etc/hooks/prometheus
-dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate etc/keepalived/serves-nodes
+dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate
+# SELinux lets only the scripts in this folder use the agent's socket.
+keepaliveddir = $(exec_prefix)/libexec/keepalived
+dist_keepalived_SCRIPTS = etc/keepalived/collective-serves-nodes etc/keepalived/collective-only-address
+floatingdir = $(pkgdatadir)/floating
+floating_DATA = etc/keepalived/floating/keepalived.conf
+dist_floating_DATA = etc/keepalived/floating/apache.conf etc/keepalived/floating/nginx.conf
+# This file and the link serves-nodes are for sites with the recipe of release 0.7.0.
 pkgdata_DATA = etc/keepalived/keepalived.conf
 pkgdata_SCRIPTS = etc/profile/typed
 # They take no options.
-AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS) $(dist_pkgdata_SCRIPTS) $(pkgdata_SCRIPTS)
+AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS) $(dist_pkgdata_SCRIPTS) $(pkgdata_SCRIPTS) \
+	$(dist_keepalived_SCRIPTS)
 doc_DATA = etc/collective.conf
 # `collective hardware enable` puts one of them into place.
 dist_pkgdata_DATA = etc/confluent.service.conf etc/confluent-follower.service.conf
@@ -46,6 +56,8 @@ firewallddir = $(if $(filter /usr,$(prefix)),/usr/lib,$(sysconfdir))/firewalld/s
 install-data-hook:
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/bin' && rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective'
 	$(LN_S) '$(bindir)'/`echo collective | sed '$(transform)'`$(EXEEXT) '$(DESTDIR)$(pkgdatadir)/bin/collective'
+	rm -f '$(DESTDIR)$(pkgdatadir)/serves-nodes'
+	$(LN_S) '$(keepaliveddir)/collective-only-address' '$(DESTDIR)$(pkgdatadir)/serves-nodes'
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/typed.d'
 	cd '$(DESTDIR)$(pkgdatadir)/typed.d' && for name in $(NODE_COMMANDS); do \
 		rm -f $$name && $(LN_S) ../typed $$name || exit 1; \
@@ -71,7 +83,7 @@ uninstall-local: etc/collective.conf
 		echo 'first give confluent its own place back: make install, collective hardware disable' >&2; exit 1; \
 	fi
 	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective' '$(DESTDIR)$(firewallddir)/collective.xml'
-	rm -f $(NODE_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%')
+	rm -f $(NODE_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%') '$(DESTDIR)$(pkgdatadir)/serves-nodes'
 	rm -f '$(DESTDIR)$(sysusersdir)/collective.conf' '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	if cmp -s etc/collective.conf '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; then \
 		rm -f '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; \
