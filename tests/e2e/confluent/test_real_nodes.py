@@ -1,13 +1,11 @@
 """Confluent's own scripts finish on the nodes, whichever server stops."""
 
-import json
-
 import pytest
 
 from harness.confluent_steps import DEADLINE, enable, repeat
 from harness.installer import meanwhile, together
 from harness.manual import blocks
-from harness.real_nodes import Cluster, Deployer, ip
+from harness.real_nodes import Cluster, Deployer, assert_installed, begin, findings, ip, settle
 from harness.wait import holds_for, wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
@@ -22,28 +20,6 @@ def make_room():
     finally:
         print("".join(one.dump() for one in (*room.servers.values(), *room.nodes)))
         room.close()
-
-
-def findings(server, command="status"):
-    return {row["id"]: row for row in json.loads(server.login(f"collective {command} --json")[1])["findings"]}
-
-
-def begin(node, server=None):
-    """Leaves the node in the middle of post.sh, and returns its server."""
-    node.room.servers["mgt1"].type(f"nodedeploy {node.name} -n el -p")
-    server = node.begin(server)
-    node.enter("post")
-    return server
-
-
-def assert_installed(server, nodes):
-    for node in nodes:
-        assert server.type(f"nodedeploy {node.name}") == f"{node.name}: completed: el\n"
-        assert node.has("/etc/synced")
-
-
-def settle(server):
-    repeat(server, "collective status --wait --timeout 20")
 
 
 @pytest.mark.takes(200)
@@ -118,8 +94,6 @@ def set_up_keepalived(room, servers):
     copy = "cp /usr/share/collective/keepalived.conf /etc/keepalived/keepalived.conf"
     certify = "/usr/share/collective/floating-certificate 10.1.0.1 10.1.0.2 10.1.0.3"
     for server in servers:
-        server.shell("[ -e /usr/share/collective ] || ln -s /usr/local/share/collective /usr/share; "
-                     "mkdir /etc/keepalived")
         server.type(f"{copy} && sed -i s/=eth0/=lan/ /etc/keepalived/keepalived.conf")
         ip(server.host, f"address delete {server.address}/16 dev lan", f"address add {server.fixed}/16 dev lan")
     room.floats = True

@@ -5,6 +5,7 @@ nodes have the profile of Enterprise Linux. Anaconda's part is left out: a test 
 
 The members talk on the wire. Nodes and VRRP need broadcasts, so each machine has a further interface on a bridge."""
 
+import json
 import os
 import pathlib
 import shutil
@@ -19,7 +20,7 @@ from .wait import wait_until
 
 OSDEPLOY = os.environ.get("OSDEPLOY", "")
 FILES = "/var/lib/confluent"
-MODULES = "mpm_event authz_core alias proxy proxy_http ssl".split()
+MODULES = "mpm_event authz_core alias proxy proxy_http ssl substitute".split()
 
 APACHE = "".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so\n" for name in MODULES) + f"""
 ServerName server
@@ -29,6 +30,7 @@ DefaultRuntimeDir /run
 PidFile /run/httpd.pid
 ErrorLog /var/log/httpd.log
 Listen 443
+IncludeOptional /etc/httpd/conf.d/*.conf
 <VirtualHost *:443>
 SSLEngine on
 SSLCertificateFile /etc/ssl/server.pem
@@ -37,7 +39,8 @@ Alias /confluent-public {FILES}/public
 ProxyPass /confluent-api/ http://127.0.0.1:4005/ retry=0 disablereuse=on
 </VirtualHost>
 """
-HTTPD = "[Service]\nExecStart=/usr/sbin/apache2 -DFOREGROUND\n[Install]\nWantedBy=multi-user.target\n"
+HTTPD = "[Service]\nExecStart=/usr/sbin/apache2 -DFOREGROUND\nExecReload=kill -USR1 $MAINPID\n"
+WANTED = "[Install]\nWantedBy=multi-user.target\n"
 SSHD = "[Service]\nExecStart=/usr/sbin/sshd -D\nRuntimeDirectory=sshd\nKillMode=process\n"
 
 # The site's scripts. The first one lasts until the test lets it go on.
@@ -97,11 +100,17 @@ class Plugged(Server):
 class Deployer(Plugged):
     def software(self):
         files, binds = super().software()
-        return (files | {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD},
-                [*binds, f"--bind={self.room.shared}:{FILES}"])
+        return (files | {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD + WANTED},
+                [*binds, f"--bind={self.share()}:{FILES}"])
+
+    def share(self):
+        """The folder of this host in which the server finds the shared files."""
+        return self.room.shared
 
     def initialize(self):
         self.shell("for n in 1 2 3 4 5 6; do echo 10.1.0.10$n n$n; done >>/etc/hosts; mkdir -p /etc/ssh\n"
+                   "mkdir -p /etc/keepalived /etc/httpd/conf.d\n"
+                   "for d in share/collective libexec/keepalived; do [ -e /usr/$d ] || ln -s /usr/local/$d /usr/$d; done\n"
                    "ssh-keygen -q -t ed25519 -N '' -f ~root/.ssh/id_ed25519")
         self.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
 
@@ -140,8 +149,11 @@ class Node(Plugged):
         self.shell("cd /etc/confluent; rm -f /root/*.held /root/*.go /root/*.done confluent.* *.sh functions")
         wait_until(lambda: server.address in self.search() if server else self.search(), DEADLINE, "an answer")
         self.run("sh", "-ec", BEGIN, "sh", server.address if server else "")
-        address = self.shell("sed -n 's/^deploy_server: //p' /etc/confluent/confluent.deploycfg").strip()
-        return next(one for one in self.room.servers.values() if one.address == address)
+        address = self.configured("deploy_server")
+        return next(one for one in self.room.servers.values() if one.holds(address))
+
+    def configured(self, key):
+        return self.shell(f"sed -n 's/^{key}: //p' /etc/confluent/confluent.deploycfg").strip()
 
     def enter(self, stage):
         """Runs post.sh or firstboot.sh as far as the site's first script."""
@@ -168,6 +180,7 @@ class Cluster(Room):
     """Three members, and the nodes n1 to n3 in the group compute. `floats`: servers boot without their address."""
 
     SERVER = Deployer
+    INVITER = "mgt1"
 
     def __init__(self):
         if not os.access(f"{OSDEPLOY}/utils/clortho", os.X_OK):
@@ -194,17 +207,20 @@ class Cluster(Room):
         together(lambda server: server.type("osdeploy initialize -k"), self.servers.values())
         self.add_profile()
         first.type("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
+        self.add_nodes(first)
+        together(Node.unpack, self.nodes)
+        repeat(first, "collective status --wait --timeout 60")
+
+    def add_nodes(self, first):
         for number in (1, 2, 3):
             node = Node(self, f"n{number}")
             self.nodes.append(node)
             first.type(f"nodedefine {node.name} groups=compute collective.manager=mgt{number} net.hwaddr={node.mac} "
                        f"net.ipv4_address={node.address}/16")
-        together(Node.unpack, self.nodes)
-        repeat(first, "collective status --wait --timeout 60")
 
     def join(self, server):
         token = self.servers["mgt1"].type(f"collective invite {server.name}").strip()
-        server.type(f"echo {token} | collective join mgt1 -i -")
+        server.type(f"echo {token} | collective join {self.INVITER} -i -")
         key = "cat /etc/collective/confluent-master.key"
         repeat(server, f"[ $({key}) = {self.servers['mgt1'].type(key).strip()} ]")
         repeat(server, "collective show -v | grep 'permit.*serving'")
@@ -221,7 +237,7 @@ class Cluster(Room):
                 (profile / f"scripts/{stage}.d/{name}").write_text(f"#!/bin/sh\n{line.format(stage)}\n")
 
     def power_on(self, name):
-        self.servers[name] = Deployer(self, name, self.servers[name].host)
+        self.servers[name] = self.SERVER(self, name, self.servers[name].host)
         return self.servers[name].wait()
 
     def close(self):
@@ -231,3 +247,25 @@ class Cluster(Room):
             node.host.close()
         super().close()
         self.switch.close()
+
+
+def findings(server, command="status"):
+    return {row["id"]: row for row in json.loads(server.login(f"collective {command} --json")[1])["findings"]}
+
+
+def begin(node, server=None):
+    """Leaves the node in the middle of post.sh, and returns its server."""
+    node.room.servers["mgt1"].type(f"nodedeploy {node.name} -n el -p")
+    server = node.begin(server)
+    node.enter("post")
+    return server
+
+
+def assert_installed(server, nodes):
+    for node in nodes:
+        assert server.type(f"nodedeploy {node.name}") == f"{node.name}: completed: el\n"
+        assert node.has("/etc/synced")
+
+
+def settle(server):
+    repeat(server, "collective status --wait --timeout 20")

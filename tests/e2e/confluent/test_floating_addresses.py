@@ -1,0 +1,264 @@
+"""The recipe for keepalived, typed from the manual on a site that is in use. The tests build on each other."""
+
+import os
+import socket
+
+import pytest
+
+from harness.confluent_control import discover, node_uuid
+from harness.confluent_steps import DEADLINE, repeat
+from harness.firewall import rules
+from harness.installer import together
+from harness.keepalived import HEALTH
+from harness.manual import blocks
+from harness.real_nodes import assert_installed, begin, findings, ip, settle
+from harness.small_site import RELAY, Operator, SmallSite
+from harness.wait import holds_for, wait_until
+
+pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
+
+# The edits of the example, with a second subnet and IPv6 as the reference has them.
+EDIT = (r"sed -i -E 's/=eth0/=lan/; s,^( +)10.1.0.1(.)/16.*,&\n\1 10.4.0.1\2/24 dev lan\n    }\n"
+        r"    virtual_ipaddress_excluded {\n\1fd01::1\2/64 preferred_lft 0,' /etc/keepalived/keepalived.conf")
+FURTHER = "10.4.0.11 10.4.0.12 10.4.0.13 fd01::11 fd01::12 fd01::13"
+
+
+def boot(site):
+    try:
+        site.boot()
+        repeat(site.servers["mgt1"], "nodepower compute")
+        yield site
+    finally:
+        print("".join(one.dump() for one in (*site.servers.values(), *site.nodes)))
+        site.close()
+
+
+@pytest.fixture(name="site", scope="module")
+def make_site():
+    yield from boot(SmallSite())
+
+
+def for_server(server, line):
+    """The manual's lines are for mgt2 with Apache."""
+    for address in ("10.1.0.22/", "10.1.0.2/", "10.1.0.12/"):
+        line = line.replace(address, f"{address[:-2]}{server.name[3]}/")
+    if server.name == "mgt3":
+        line = line.replace("apache.conf", "nginx.conf").replace("/etc/httpd/", "/etc/nginx/")
+    return line.replace("eth0", "lan")
+
+
+def floating(server):
+    return f"10.1.0.1{server.name[3]}"
+
+
+def wait_preferred(site):
+    def at_home():
+        return all(one.holds(floating(other)) == (one is other)
+                   for one in site.servers.values() for other in site.servers.values())
+    wait_until(at_home, DEADLINE, "each server to hold its floating address", every=0.5)
+
+
+def wait_finding(server, wanted, command="status"):
+    return wait_until(lambda: findings(server, command).get(wanted), DEADLINE, wanted, every=1)
+
+
+def relayed_offer(site, node, server):
+    """Returns whether the server answers what a relay agent sends for this node."""
+    xid = os.urandom(4)
+    request = bytearray(discover(node.name, xid, bytes.fromhex(node.mac.replace(":", "")))[28:])
+    request[3], request[24:28] = 1, socket.inet_aton(RELAY)
+    with site.router.run(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM)) as relay:
+        relay.bind(("", 67))
+        relay.settimeout(2)
+        relay.sendto(request, (server.address, 67))
+        return relay.recv(2000)[4:8] == xid
+
+
+def named_at(node, address, key):
+    """What the server at that address tells the node."""
+    answer = node.shell(f'curl -gfsS -H "CONFLUENT_NODENAME: {node.name}" https://{address}/confluent-api/self/deploycfg2 '
+                        '-H "CONFLUENT_APIKEY: $(cat /etc/confluent/confluent.apikey)"')
+    return dict(line.partition(": ")[::2] for line in answer.splitlines())[key]
+
+
+@pytest.mark.takes(200)
+def test_the_recipe_is_applied_to_a_site_in_use(site):
+    mgt1, mgt2, _ = site.servers.values()
+    installing = site.nodes[0]
+    begin(installing, mgt2)
+    etcds = [one.run("pidof", "etcd") for one in site.servers.values()]
+    (lines,) = blocks("Survive the loss of a server", "deployment.md")
+    with Operator(mgt1):
+        for server in site.servers.values():
+            copy, certify, start, name, reload = (for_server(server, line) for line in lines)
+            for line in (copy, EDIT, f"{certify} {FURTHER}", start):
+                server.type(line)
+            assert server.name == wait_finding(mgt1, "floating_unused", "check")["member"]
+            server.type(name)
+            for subnet in ("10.4.0.", "fd01::"):
+                server.type(name.replace("10.1.0.", subnet).replace(" >", " >>"))
+            server.type(reload)
+        wait_preferred(site)
+        installing.finish()
+    assert_installed(mgt1, [installing])
+    repeat(mgt1, "collective check")
+    settle(mgt1)
+    assert etcds == [one.run("pidof", "etcd") for one in site.servers.values()]
+    ip(installing.host, "address add 10.4.0.101/24 dev lan", "address add fd01::101/64 dev lan nodad")
+    for number in (1, 3):
+        assert named_at(installing, f"10.1.0.{number}", "deploy_server") == f"10.1.0.1{number}"
+        assert named_at(installing, f"10.4.0.{number}", "deploy_server") == f"10.4.0.1{number}"
+        assert named_at(installing, f"[fd01::{number}]", "deploy_server_v6") == f"fd01::1{number}"
+
+
+@pytest.mark.takes(100)
+def test_a_restart_of_a_service_costs_no_power_command(site):
+    """Without the recipe, too, a member's own nodes need its confluent and its agent."""
+    mgt1, mgt2, _ = site.servers.values()
+    for unit, noderange in (("keepalived", "compute"), ("httpd", "compute"), ("confluent", "compute,-n2"),
+                            ("collectived", "compute,-n2")):
+        with Operator(mgt1, noderange):
+            mgt2.type(f"systemctl stop {unit}")
+            if unit != "collectived":
+                wait_until(lambda: not mgt2.holds(floating(mgt2)), DEADLINE, "the address to move", every=0.5)
+            mgt2.type(f"systemctl start {unit}")
+            wait_preferred(site)
+        repeat(mgt2, "nodepower compute")
+    settle(mgt1)
+
+
+@pytest.mark.takes(100)
+@pytest.mark.parametrize("name", ["mgt2", "mgt3"], ids=["Apache", "nginx"])
+def test_nodes_finish_through_a_power_failure_of_their_server(site, name):
+    mgt1, lost = site.servers["mgt1"], site.servers[name]
+    first, second, _, routed = site.nodes
+    mgt1.type(f"nodeattrib n4 id.uuid={node_uuid('n4')} && nodedeploy n4 -n el -p")
+    wait_until(lambda: relayed_offer(site, routed, lost), DEADLINE, "an offer through the relay")
+    assert together(lambda node: begin(node, lost), site.nodes) == [lost] * 4
+    assert {node.configured("deploy_server") for node in site.nodes} == {floating(lost)}
+    assert [node.configured("ipv4_method") for node in site.nodes] == ["static", "static", "dhcp", "static"]
+    assert second.leave("post")
+    second.enter("firstboot")
+    lost.power_off()
+    assert "n1" in wait_finding(mgt1, "install_moved")["text"].replace("n[1", "n1")
+    assert "install_cut_off" not in findings(mgt1)
+    assert second.leave("firstboot")
+    together(lambda node: node.finish(), [node for node in site.nodes if node is not second])
+    assert_installed(mgt1, site.nodes)
+    assert named_at(first, f"10.4.0.1{name[3]}", "profile") == "''"
+    assert named_at(first, f"[fd01::1{name[3]}]", "profile") == "''"
+    site.power_on(name)
+    wait_preferred(site)
+    settle(mgt1)
+
+
+@pytest.mark.takes(100)
+def test_the_health_script_is_true_without_the_agent(site):
+    mgt1, mgt2, _ = site.servers.values()
+    node = site.nodes[0]
+
+    def serves():
+        return node.login(f"curl -f -H 'CONFLUENT_NODENAME: n1' https://{mgt2.address}/confluent-api/self/myattribs "
+                          '-H "CONFLUENT_APIKEY: $(cat /etc/confluent/confluent.apikey)"')[0] == 0
+    mgt2.type("systemctl stop collectived")
+    assert serves() and mgt2.login(HEALTH)[0] == 0
+    wait_until(lambda: not serves(), DEADLINE, "confluent to refuse the node", every=1)
+    assert mgt2.login(HEALTH)[0] != 0
+    wait_until(lambda: not mgt2.holds(floating(mgt2)), DEADLINE, "the address to move", every=0.5)
+    assert "has not answered" in mgt2.login(f"rm /run/collective-serves-nodes; {HEALTH}")[2]
+    mgt2.type("systemctl start collectived")
+    wait_preferred(site)
+    settle(mgt1)
+
+
+@pytest.mark.takes(100)
+def test_the_status_watches_the_addresses(site):
+    servers = mgt1, mgt2, _ = list(site.servers.values())
+    mgt2.run("nft", "-f", "-", stdin=rules("input", "ip protocol vrrp drop"))
+    assert "mgt2" in wait_finding(mgt1, "floating_shared")["text"]
+    mgt2.run("nft", "flush", "ruleset")
+    wait_preferred(site)
+    settle(mgt1)
+
+    mgt2.type("systemctl stop keepalived")
+    begin(site.nodes[0], mgt2)
+    site.nodes[0].finish()
+    for server in servers:
+        server.type("systemctl disable --now keepalived")
+    where, remedy = wait_finding(mgt1, "floating_unheld")["remedy"].split(";")[0].split(": ")
+    site.servers[where.removeprefix("On ")].type(remedy)
+    settle(mgt1)
+
+
+@pytest.mark.takes(60)
+def test_the_recipe_is_removed_from_a_site_in_use(site):
+    mgt1, mgt2, _ = site.servers.values()
+    node = site.nodes[0]
+    with Operator(mgt1):
+        for server in site.servers.values():
+            server.type(for_server(server, "rm /etc/httpd/conf.d/floating.conf && systemctl reload httpd"))
+        for server in site.servers.values():
+            server.type("systemctl disable --now keepalived")
+        node.type("bash /etc/confluent/functions run_remote_parts post.d")
+        begin(node, mgt2)
+        assert node.configured("deploy_server") == mgt2.address
+        node.finish()
+    repeat(mgt1, "collective check")
+    settle(mgt1)
+
+
+# ---- the recipe of 0.7.0 ----
+
+
+class FormerSite(SmallSite):
+    """That recipe needs members that talk in another subnet."""
+
+    INVITER = "mgt1"
+
+
+@pytest.fixture(name="former")
+def make_former():
+    yield from boot(FormerSite())
+
+
+@pytest.mark.takes(300)
+def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
+    servers = mgt1, mgt2, _ = list(former.servers.values())
+    for server in servers:
+        server.type("sed s/=eth0/=lan/ /usr/share/collective/keepalived.conf >/etc/keepalived/keepalived.conf && "
+                    "/usr/share/collective/floating-certificate 10.1.0.1 10.1.0.2 10.1.0.3 && systemctl restart httpd")
+    for server in servers:
+        ip(server.host, f"address delete {server.address}/16 dev lan")
+    together(lambda server: server.type("systemctl enable --now keepalived"), servers)
+    wait_until(lambda: all(one.holds(one.address) for one in servers), DEADLINE, "the addresses", every=0.5)
+    assert wait_finding(mgt1, "floating_only")["level"] == "notice"
+    settle(mgt1)
+    repeat(mgt1, "collective check")
+
+    mgt2.type("systemctl stop confluent")
+    wait_until(lambda: not mgt2.holds(mgt2.address), DEADLINE, "the address to move", every=0.1)
+    mgt2.type("systemctl start confluent")
+    repeat(mgt2, "/usr/share/collective/serves-nodes && [ ! -e /run/collective-only-address ] && nodepower compute")
+    holds_for(lambda: mgt2.holds(mgt2.address), 5, "the address stays", every=0.5)
+
+    mgt2.type("systemctl stop keepalived")
+    assert wait_finding(mgt1, "floating_none")["member"] == "mgt2"
+    mgt2.type("systemctl start keepalived")
+    repeat(mgt1, "collective status --wait --timeout 20 && nodepower compute")
+
+    (lines,) = blocks("From the recipe of 0.7.0", "reference/installers.md")
+    for server in servers:
+        for line in lines:
+            server.type(for_server(server, line))
+        wait_until(lambda s=server: s.holds(s.address), DEADLINE, "the address to return", every=0.5)
+    wait_until(lambda: not findings(mgt1), DEADLINE, "the notice to end", every=1)
+    repeat(mgt1, "collective check && nodepower compute")
+    node = former.nodes[0]
+    mgt1.type("nodedeploy n1 -n el -p")
+    mgt2.address = "10.1.0.22"
+    node.begin(mgt2)
+    assert node.configured("deploy_server") == "10.1.0.2"
+    node.enter("post")
+    mgt2.power_off()
+    node.finish()
+    assert_installed(mgt1, [node])
