@@ -12,9 +12,11 @@
 
 /* A transaction takes 1 MiB. Only thousands of very long names get near this. */
 #define VALUE_MAX      ((size_t)960 << 10)
-#define ENTRY_OVERHEAD 64
+#define ENTRY_OVERHEAD 96
 /* Within this time a node that has missed its answer is armed again. */
 #define ROLLBACK_TIME (10 * USEC_PER_SEC)
+
+static const char *const step_names[] = {[STEP_PENDING] = "pending", [STEP_STAGED] = "staged"};
 
 static bool installer_has_key(const struct installer *one, const struct db *db, uint32_t *ret_node)
 {
@@ -42,6 +44,14 @@ static usec_t installer_time_left(const struct installer *one, usec_t wall)
 	const usec_t left = one->at + INSTALLERS_LIMIT - wall;
 
 	return left > 2 * INSTALLERS_LIMIT ? 0 : usec_max(left, 0);
+}
+
+static enum installer_step installer_step(const struct db *db, uint32_t node)
+{
+	struct db_value pending;
+
+	db_node_value(db, node, DEPLOYMENT_PENDING, &pending);
+	return pending.len ? STEP_PENDING : STEP_STAGED;
 }
 
 /* Returns the node's entry, which is zeroed if it is new. NULL: the list is full. */
@@ -87,6 +97,7 @@ void installers_add(struct installers *list, const char *node, int64_t revision,
 		return;
 	one->at = wall;
 	one->lost = false;
+	one->interrupted = STEP_NONE;
 	one->asked_at = revision;
 }
 
@@ -112,8 +123,9 @@ static void installer_follow_key(
 		one->asked_at = 0;
 }
 
-/* False: the entry is to be dropped. */
-static bool installer_update(struct installer *one, const struct installers_facts *f)
+/* restarted: confluent is another one than at the last update. False: the entry is to be dropped. */
+static bool installer_update(
+	struct installer *one, const struct installers_facts *f, bool restarted)
 {
 	CLEANUP(freep) char *profile = NULL;
 	uint32_t node;
@@ -125,6 +137,10 @@ static bool installer_update(struct installer *one, const struct installers_fact
 		return false;
 	if (one->asked_at)
 		installer_follow_key(one, f, node);
+	if (f->outage || (restarted && one->at < f->confluent))
+		one->interrupted = installer_step(f->db, node);
+	else if (one->interrupted != installer_step(f->db, node))
+		one->interrupted = STEP_NONE;
 	if (one->asked_at)
 		return true;
 	if (!installer_runs(one, f->db, &node))
@@ -133,21 +149,25 @@ static bool installer_update(struct installer *one, const struct installers_fact
 		return true;
 	/* The server has not rebooted, but may have been cut off from the node, too. */
 	one->lost |= f->offline_at > one->at;
-	return one->lost;
+	return one->lost || one->interrupted;
 }
 
 void installers_update(struct installers *list, const struct installers_facts *facts)
 {
 	const bool rebooted = !text_starts(facts->boot, list->boot) || facts->init != list->init;
+	/* The times are only tested for equality, so that a step of the clock is not taken for a restart. */
+	const bool restarted = list->confluent && facts->confluent != list->confluent;
 	size_t kept = 0;
 
 	snprintf(list->boot, sizeof(list->boot), "%s", facts->boot);
 	list->init = facts->init;
+	if (facts->confluent)
+		list->confluent = facts->confluent;
 	for (size_t i = 0; i < list->n; i++) {
 		struct installer *one = &list->at[i];
 
 		one->lost |= rebooted && !one->asked_at;
-		if (installer_update(one, facts))
+		if (installer_update(one, facts, restarted))
 			list->at[kept++] = *one;
 		else
 			free(one->node);
@@ -164,6 +184,7 @@ char *installers_encode(const struct installers *list)
 	json_set_str(record, "boot", list->boot);
 	json_set_i64(record, "init", list->init);
 	json_set_bool(record, "floats", list->floats);
+	json_set_i64(record, "confluent", list->confluent);
 	nodes = json_set(record, "nodes", json_new_object());
 	for (size_t i = 0; i < list->n && size < VALUE_MAX; i++) {
 		const struct installer *one = &list->at[i];
@@ -177,6 +198,8 @@ char *installers_encode(const struct installers *list)
 		json_set_number(entry, "at", one->at / USEC_PER_SEC);
 		if (one->lost)
 			json_set_bool(entry, "lost", true);
+		if (one->interrupted)
+			json_set_str(entry, "interrupted", step_names[one->interrupted]);
 	}
 	return size ? fields_print(TAKE(record), 2 * VALUE_MAX) : NULL;
 }
@@ -193,8 +216,13 @@ static void installers_decode_entry(struct installers *list, const json *entry)
 		at <= 0 || at > UINT32_MAX || json_bool_or(entry, "lost", false, &lost, NULL) < 0)
 		return;
 	one = installers_insert(list, json_name(entry));
-	if (one && !one->at)
-		*one = (struct installer){one->node, identity, at * USEC_PER_SEC, lost};
+	if (!one || one->at)
+		return;
+	*one = (struct installer){one->node, identity, at * USEC_PER_SEC, lost};
+	for (enum installer_step step = STEP_PENDING; step <= STEP_STAGED; step++) {
+		if (text_eq(json_text(json_get(entry, "interrupted")), step_names[step]))
+			one->interrupted = step;
+	}
 }
 
 void installers_decode(struct installers *list, const char *value, size_t len)
@@ -207,6 +235,7 @@ void installers_decode(struct installers *list, const char *value, size_t len)
 		json_str(record, "boot", &boot, NULL) < 0 ||
 		json_i64_or(record, "init", 0, &list->init, NULL) < 0 ||
 		json_bool_or(record, "floats", false, &list->floats, NULL) < 0 ||
+		json_i64_or(record, "confluent", 0, &list->confluent, NULL) < 0 ||
 		json_object(record, "nodes", &nodes, NULL) < 0)
 		return;
 	snprintf(list->boot, sizeof(list->boot), "%s", boot);
@@ -236,6 +265,8 @@ void casualties_done(struct casualties *casualties)
 {
 	bitset_done(&casualties->cut_off);
 	bitset_done(&casualties->moved);
+	bitset_done(&casualties->interrupted);
+	bitset_done(&casualties->overdue);
 }
 
 void installers_find_casualties(const struct installers *list, const struct db *db,
@@ -245,13 +276,15 @@ void installers_find_casualties(const struct installers *list, const struct db *
 
 	for (size_t i = 0; i < list->n; i++) {
 		const struct installer *one = &list->at[i];
+		const bool lost = all_lost || one->lost;
+		const bool has_time = installer_time_left(one, wall) > 0;
 		uint32_t node;
 
-		if (!(all_lost || one->lost) || !installer_runs(one, db, &node))
+		if (!(lost || one->interrupted) || !installer_runs(one, db, &node))
 			continue;
-		if (list->floats && installer_time_left(one, wall) > 0)
-			bitset_add(&ret->moved, node);
-		else
-			bitset_add(&ret->cut_off, node);
+		if (lost)
+			bitset_add(list->floats && has_time ? &ret->moved : &ret->cut_off, node);
+		else if (one->interrupted == installer_step(db, node))
+			bitset_add(has_time ? &ret->interrupted : &ret->overdue, node);
 	}
 }

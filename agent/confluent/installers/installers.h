@@ -7,6 +7,9 @@
  *
  * An entry names one installation (model/deployment.h). Whether that is still running follows from the database, so the
  * record of a dead member stays true.
+ *
+ * A request that confluent has not answered when it ends is lost, and the agent never sees it. So nobody knows which nodes the
+ * end of a confluent has harmed. All are marked with the step at which they are, and a node's next report clears it.
  */
 #ifndef INSTALLERS_INSTALLERS_H
 #define INSTALLERS_INSTALLERS_H
@@ -28,12 +31,15 @@
 
 struct db;
 
+enum installer_step { STEP_NONE, STEP_PENDING, STEP_STAGED };
+
 struct installer {
 	char *node;
 	int64_t identity; /* as in struct deployment; 0: the node has no new key yet */
 	usec_t at;	  /* of its last request, on the wall clock */
 	bool lost;	  /* the member's server was lost meanwhile, and is back */
 	int64_t asked_at; /* the revision of that request while its key may still change, else 0; not stored */
+	enum installer_step interrupted; /* where the node was when the member's confluent failed */
 };
 
 /* Begins zeroed. */
@@ -41,6 +47,7 @@ struct installers {
 	char boot[INSTALLERS_BOOT_LEN + 1]; /* the kernel's boot id */
 	int64_t init; /* the start of process 1: a container or a soft reboot keeps the boot id */
 	bool floats;  /* keepalived moves the server's address */
+	usec_t confluent;     /* as installers_facts.confluent, when that was last known */
 	struct installer *at; /* ordered by strcmp() */
 	size_t n;
 };
@@ -59,9 +66,11 @@ struct installers_facts {
 	int64_t init;
 	usec_t wall;
 	usec_t offline_at; /* when the member last went offline; 0: never */
+	usec_t confluent;  /* when its confluent started, on the wall clock; 0: not known */
+	bool outage;	   /* that is out of service */
 };
 
-/* Takes note of new keys and of a reboot, and drops the installations that have ended. */
+/* Takes note of new keys, a reboot and the end of confluent, and drops the installations that have ended. */
 void installers_update(struct installers *list, const struct installers_facts *facts);
 /* Returns the value, which the caller frees. NULL: there is nothing to store. */
 char *installers_encode(const struct installers *list);
@@ -74,10 +83,12 @@ void installers_decode(struct installers *list, const char *value, size_t len);
 usec_t installers_find_running(
 	const struct installers *list, const struct db *db, usec_t wall, struct bitset *nodes);
 
-/* Nodes that have not finished since their server was lost. */
+/* Nodes that have not finished since their server, or only its confluent, was lost. */
 struct casualties {
 	struct bitset cut_off;
 	struct bitset moved; /* they may yet finish at the server that has taken the address */
+	struct bitset interrupted; /* only confluent was lost, so they may yet finish */
+	struct bitset overdue;	   /* the same, but their time is over */
 };
 
 void casualties_done(struct casualties *casualties);

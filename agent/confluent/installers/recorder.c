@@ -2,6 +2,7 @@
 #include "installers/recorder.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/log.h"
@@ -18,6 +19,7 @@
 #include "member/txn_fence.h"
 #include "model/keys.h"
 #include "record/history.h"
+#include "record/orders.h"
 
 /* The interval between two updates while nodes ask. It bounds what a crowd costs the loop and etcd's history. */
 #define INTERVAL	  (50 * USEC_PER_MSEC)
@@ -32,6 +34,8 @@ struct recorder {
 	struct loop *loop;
 	struct member *member;
 	const struct history *history;
+	const struct orders *orders;
+	const char *socket;
 	struct installers list;
 	bool loaded; /* the list has what the previous run has stored */
 	int64_t init;
@@ -123,11 +127,22 @@ static void recorder_delete_if_obsolete(const struct store_kv *kv, void *arg)
 		recorder_write(r, name, NULL);
 }
 
+/* Confluent makes its socket anew at each start, so this also shows a restart while the agent was away. 0: there is none. */
+static usec_t read_start_of_confluent(const char *socket)
+{
+	struct stat st;
+
+	if (stat(socket, &st) < 0)
+		return 0;
+	return st.st_mtim.tv_sec * USEC_PER_SEC + st.st_mtim.tv_nsec / 1000;
+}
+
 static void recorder_update(struct recorder *r, const char *boot)
 {
 	const char *name = member_name(r->member);
 	const struct replica *replica = member_replica(r->member);
 	const struct history_entry *went = history_last_about(r->history, HISTORY_OFFLINE, name);
+	const struct order *outage = orders_outage(r->orders, name);
 	CLEANUP(freep) char *value = NULL;
 
 	if (!r->loaded)
@@ -140,6 +155,8 @@ static void recorder_update(struct recorder *r, const char *boot)
 					    .init = r->init,
 					    .wall = clock_wall(),
 					    .offline_at = went ? went->at : 0,
+					    .confluent = read_start_of_confluent(r->socket),
+					    .outage = outage && !outage->starting,
 				    });
 	/* A server that has just returned does not have its address yet. */
 	r->list.floats = r->list.n > 0 && (r->list.floats || r->floats || address_subnet_floats());
@@ -208,12 +225,16 @@ static int64_t read_start_of_init(void)
 	return word && num_i64_range(word, 0, INT64_MAX, &ticks) == 0 ? ticks : 0;
 }
 
-struct recorder *recorder_new(
-	struct loop *loop, struct member *member, const struct history *history)
+struct recorder *recorder_new(struct loop *loop, struct member *member,
+	const struct history *history, const struct orders *orders, const char *socket)
 {
 	struct recorder *r = xmalloc(sizeof(*r));
 
-	*r = (struct recorder){.loop = loop, .member = member, .history = history};
+	*r = (struct recorder){.loop = loop,
+		.member = member,
+		.history = history,
+		.orders = orders,
+		.socket = socket};
 	r->timer = loop_timer_new(loop, "installers", recorder_on_timer, r);
 	r->init = read_start_of_init();
 	loop_timer_after(r->timer, INTERVAL);

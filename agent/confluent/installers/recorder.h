@@ -14,11 +14,12 @@
 struct history;
 struct loop;
 struct member;
+struct orders;
 struct recorder;
 
-/* All must outlive the recorder. */
-struct recorder *recorder_new(
-	struct loop *loop, struct member *member, const struct history *history);
+/* socket: confluent's. All must outlive the recorder. */
+struct recorder *recorder_new(struct loop *loop, struct member *member,
+	const struct history *history, const struct orders *orders, const char *socket);
 void recorder_free(struct recorder *recorder); /* NULL is fine */
 /* As installers_add(). */
 void recorder_add(struct recorder *recorder, const char *node, int64_t revision);

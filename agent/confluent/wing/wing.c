@@ -390,7 +390,8 @@ struct wing *wing_new(const struct wing_config *config)
 		.changed = config->guard_changed,
 		.arg = config->arg,
 	});
-	wing->recorder = recorder_new(rt->loop, config->member, config->history);
+	wing->recorder = recorder_new(rt->loop, config->member, config->history, config->orders,
+		rt->conf->hardware.socket);
 	wing_start_barriers(wing);
 	if (bridge_enabled(rt->conf))
 		wing_watch_servers(wing);

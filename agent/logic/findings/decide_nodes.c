@@ -119,11 +119,23 @@ void decide_kept(const struct facts *f, enum finding_id id, struct findings *lis
 /* These findings name no member, so that they are neither merged nor left out as a consequence of its loss. */
 void decide_casualties(const struct facts *f, enum finding_id id, struct findings *list)
 {
+	static const struct {
+		enum finding_id id;
+		const char *event;
+	} kinds[] = {
+		[CASUALTY_CUT_OFF] = {FINDING_INSTALL_CUT_OFF, "was lost"},
+		[CASUALTY_MOVED] = {FINDING_INSTALL_MOVED, "was lost"},
+		[CASUALTY_INTERRUPTED] = {FINDING_INSTALL_INTERRUPTED, "was interrupted"},
+		[CASUALTY_OVERDUE] = {FINDING_INSTALL_OVERDUE, "was interrupted"},
+	};
+
 	for (size_t i = 0; i < f->n_casualties; i++) {
 		const struct casualty_facts *c = &f->casualties[i];
-		CLEANUP(freep) char *detail = xasprintf("%s was lost: %s", c->server, c->noderange);
+		CLEANUP(freep)
+		char *detail =
+			xasprintf("%s %s: %s", c->server, kinds[c->kind].event, c->noderange);
 
-		if (c->moved == (id == FINDING_INSTALL_MOVED))
+		if (kinds[c->kind].id == id)
 			findings_add_named(list, id, NULL, c->n, detail, c->noderange);
 	}
 }

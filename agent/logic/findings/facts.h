@@ -73,11 +73,14 @@ struct node_facts {
 	} example;
 };
 
-/* Nodes that have not finished their installation since its server was lost. */
+/* As the sets of struct casualties. */
+enum casualty_kind { CASUALTY_CUT_OFF, CASUALTY_MOVED, CASUALTY_INTERRUPTED, CASUALTY_OVERDUE };
+
+/* Nodes that have not finished their installation since its server, or the confluent there, was lost. */
 struct casualty_facts {
 	const char *server, *noderange;
 	size_t n;
-	bool moved; /* the server's address has, so they may yet */
+	enum casualty_kind kind;
 };
 
 /* As struct holders_fault. address NULL: there is no such fault. */

@@ -1,5 +1,5 @@
 /*
- * The facts about installations whose server was lost, from the records of all members (installers/installers.h).
+ * The facts about installations whose server or confluent was lost, from the records of all members (installers/installers.h).
  */
 #include "config.h"
 #include "status/gather.h"
@@ -19,8 +19,10 @@
 #define RANGE_MAX (FINDING_TEXT_MAX - 512)
 #define NAMES_MAX 1024
 
-static void casualties_add(struct gather *g, const struct bitset *nodes, struct casualty_facts row)
+static void casualties_add(
+	struct gather *g, const struct bitset *nodes, const char *server, enum casualty_kind kind)
 {
+	struct casualty_facts row = {.server = server, .kind = kind};
 	const struct db *db = replica_db(member_replica(g->member));
 	CLEANUP(freep) uint32_t *sorted = NULL;
 	const size_t n = db_sorted(db, nodes, &sorted);
@@ -53,8 +55,10 @@ static void casualties_on_record(const struct store_kv *kv, void *arg)
 	installers_decode(&list, kv->value, kv->value_len);
 	installers_find_casualties(
 		&list, replica_db(member_replica(g->member)), boot, clock_wall(), &found);
-	casualties_add(g, &found.cut_off, (struct casualty_facts){.server = server});
-	casualties_add(g, &found.moved, (struct casualty_facts){.server = server, .moved = true});
+	casualties_add(g, &found.cut_off, server, CASUALTY_CUT_OFF);
+	casualties_add(g, &found.moved, server, CASUALTY_MOVED);
+	casualties_add(g, &found.interrupted, server, CASUALTY_INTERRUPTED);
+	casualties_add(g, &found.overdue, server, CASUALTY_OVERDUE);
 }
 
 void gather_casualties(struct gather *g)

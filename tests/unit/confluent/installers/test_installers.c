@@ -49,7 +49,7 @@ static void setup(void)
 {
 	db = db_new(1);
 	facts = (struct installers_facts){
-		.db = db, .boot = BOOT, .wall = 1800000000 * USEC_PER_SEC};
+		.db = db, .boot = BOOT, .wall = 1800000000 * USEC_PER_SEC, .confluent = 1};
 	set("groups", "");
 	store_key();
 }
@@ -78,7 +78,15 @@ enum event {
 	RESTART,
 	REBOOT,
 	SOFT_REBOOT,
-	DIE, /* later events do not reach the member */
+	NEW_CONFLUENT,
+	EARLIER_CONFLUENT, /* it started before the last request, which is noticed only now */
+	NO_SOCKET,
+	OLD_SOCKET,
+	OUTAGE,
+	RECOVERY,
+	OLD_RECORD,	      /* of release 0.7.0, which does not name its confluent */
+	NEW_CONFLUENT_UNSEEN, /* while the agent is away */
+	DIE,		      /* later events do not reach the member */
 };
 #define BEGIN DEPLOY, ASK, HASH, DISARM
 
@@ -130,6 +138,30 @@ static void apply(enum event event)
 		reload();
 		facts.init++;
 		break;
+	case NEW_CONFLUENT_UNSEEN:
+		reload();
+		facts.confluent = facts.wall + 1;
+		break;
+	case NEW_CONFLUENT:
+		facts.confluent = facts.wall + 1;
+		break;
+	case EARLIER_CONFLUENT:
+		facts.confluent = facts.wall - 1;
+		break;
+	case NO_SOCKET:
+		facts.confluent = 0;
+		break;
+	case OLD_SOCKET:
+		facts.confluent = 1;
+		break;
+	case OUTAGE:
+	case RECOVERY:
+		facts.outage = event == OUTAGE;
+		break;
+	case OLD_RECORD:
+		list.confluent = 0;
+		facts.confluent = facts.wall + 1;
+		break;
 	case DIE:
 		facts.boot = NULL;
 		break;
@@ -138,7 +170,7 @@ static void apply(enum event event)
 	}
 }
 
-enum { NEITHER, HOLDS = 1, CUT_OFF = 2, MOVED = 4 };
+enum { NEITHER, HOLDS = 1, CUT_OFF = 2, MOVED = 4, INTERRUPTED = 8, OVERDUE = 16 };
 
 static const struct {
 	enum event events[12];
@@ -174,6 +206,24 @@ static const struct {
 	{{BEGIN, CUT, HOUR}, CUT_OFF},
 	{{BEGIN, FLOATS, DIE}, HOLDS | MOVED},
 	{{BEGIN, FLOATS, DIE, HOUR}, CUT_OFF},
+	{{BEGIN, NEW_CONFLUENT}, HOLDS | INTERRUPTED},
+	{{BEGIN, NEW_CONFLUENT_UNSEEN}, HOLDS | INTERRUPTED},
+	{{BEGIN, NO_SOCKET, RESTART, NEW_CONFLUENT}, HOLDS | INTERRUPTED},
+	{{BEGIN, NO_SOCKET, OLD_SOCKET}, HOLDS},
+	{{BEGIN, EARLIER_CONFLUENT}, HOLDS},
+	{{BEGIN, OLD_RECORD}, HOLDS},
+	{{NEW_CONFLUENT, BEGIN, RESTART}, HOLDS},
+	{{BEGIN, OUTAGE, RECOVERY}, HOLDS | INTERRUPTED},
+	{{BEGIN, NEW_CONFLUENT, RESTART, HOUR}, OVERDUE},
+	{{BEGIN, NEW_CONFLUENT, STAGED}, HOLDS},
+	{{BEGIN, NEW_CONFLUENT, STAGED, HOUR}, NEITHER},
+	{{BEGIN, NEW_CONFLUENT, HOUR, STAGED}, NEITHER},
+	{{BEGIN, STAGED, NEW_CONFLUENT}, HOLDS | INTERRUPTED},
+	{{BEGIN, STAGED, NEW_CONFLUENT, HOUR, COMPLETE}, NEITHER},
+	{{BEGIN, NEW_CONFLUENT, BEGIN}, HOLDS},
+	{{BEGIN, NEW_CONFLUENT, DIE}, HOLDS | CUT_OFF},
+	{{BEGIN, HOUR, NEW_CONFLUENT}, NEITHER},
+	{{DEPLOY_DISKLESS, ASK, HASH, DISARM, NEW_CONFLUENT}, NEITHER},
 };
 
 START_TEST(the_record_shows_what_has_become_of_an_installation)
@@ -196,6 +246,8 @@ START_TEST(the_record_shows_what_has_become_of_an_installation)
 	ck_assert_int_eq(!bitset_empty(&running), !!(expected & HOLDS));
 	ck_assert_int_eq(!bitset_empty(&found.cut_off), !!(expected & CUT_OFF));
 	ck_assert_int_eq(!bitset_empty(&found.moved), !!(expected & MOVED));
+	ck_assert_int_eq(!bitset_empty(&found.interrupted), !!(expected & INTERRUPTED));
+	ck_assert_int_eq(!bitset_empty(&found.overdue), !!(expected & OVERDUE));
 }
 END_TEST
 

@@ -171,6 +171,23 @@ START_TEST(a_small_silenced_or_foreign_cause_explains_nothing)
 }
 END_TEST
 
+START_TEST(an_interrupted_installation_is_a_warning_only_when_it_is_overdue)
+{
+	struct casualty_facts row = {"mgt2", "n[1:2]", 2, CASUALTY_INTERRUPTED};
+
+	facts.casualties = &row;
+	facts.n_casualties = 1;
+	expect_finding("install_interrupted", "ok",
+		"2 nodes were installing when confluent on mgt2 was interrupted: n[1:2]");
+	row.kind = CASUALTY_OVERDUE;
+	facts.casualties = &row;
+	facts.n_casualties = 1;
+	expect_finding("install_overdue", "degraded",
+		"2 nodes have not gone on installing since confluent on mgt2 was interrupted: "
+		"n[1:2]");
+}
+END_TEST
+
 START_TEST(findings_about_nodes_name_one_and_its_values)
 {
 	facts.nodes.left_alone = 1;
@@ -502,6 +519,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, consequences_are_rows_and_form_no_circle, 0, FINDING_ROWS);
 	tcase_add_test(t, a_wrong_clock_replaces_its_consequences);
 	tcase_add_test(t, a_small_silenced_or_foreign_cause_explains_nothing);
+	tcase_add_test(t, an_interrupted_installation_is_a_warning_only_when_it_is_overdue);
 	tcase_add_test(t, findings_about_nodes_name_one_and_its_values);
 	tcase_add_test(t, what_may_quote_an_attribute_is_not_public);
 	tcase_add_test(t, healthy_sites_have_no_finding);
