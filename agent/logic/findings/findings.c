@@ -316,10 +316,31 @@ static void findings_drop_consequences(struct findings *list)
 	list->n = kept;
 }
 
+/* A finding about no member in particular needs the files of all. */
+static void findings_withhold_remedies(struct findings *list, const char *member_without_files)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		struct finding *f = &list->at[i];
+		enum finding_id row = finding_find(f->id);
+
+		if (row == FINDING_ROWS || !finding_rows[row].needs_files)
+			continue;
+		if (!*f->member || text_eq(f->member, member_without_files))
+			finding_set_remedy(f,
+				"First fix the mount of /var/lib/confluent on %s, or its file "
+				"server",
+				member_without_files);
+	}
+}
+
 void findings_finish(struct findings *list, const char *silence)
 {
 	for (size_t i = 0; i < list->n; i++)
 		list->at[i].silenced |= findings_is_silenced(silence, list->at[i].id);
+	for (size_t i = 0; i < list->n; i++) {
+		if (text_eq(list->at[i].id, finding_rows[FINDING_FILES_UNREADABLE].id))
+			findings_withhold_remedies(list, list->at[i].member);
+	}
 	findings_drop_consequences(list);
 	if (list->n)
 		qsort(list->at, list->n, sizeof(*list->at), findings_compare);

@@ -62,6 +62,7 @@ struct finding_row {
 	const char *command; /* for `show`: it shows more or solves it; NULL: collective show -v */
 	/* The ids of its consequences: about the same member, and about any member or none. */
 	const char *explains, *explains_all;
+	bool needs_files; /* the remedy works only while /var/lib/confluent can be read */
 	bool quotes; /* after its first colon the sentence may have the value of an attribute */
 };
 
@@ -83,8 +84,8 @@ struct finding *findings_add_copy(struct findings *list, const char *id, enum fi
 	const char *member, const char *text, const char *remedy, const char *command);
 /* Adds the findings of all rows of this scope. */
 void findings_decide(const struct facts *facts, enum finding_scope scope, struct findings *list);
-/* Marks those that status.silence names, replaces consequences by their causes, and sorts: the worst first, silenced ones
- * last. */
+/* Marks those that status.silence names, replaces consequences by their causes, withholds remedies that can't work now,
+ * and sorts: the worst first, silenced ones last. */
 void findings_finish(struct findings *list, const char *silence);
 void findings_done(struct findings *list);
 

@@ -188,6 +188,32 @@ START_TEST(an_interrupted_installation_is_a_warning_only_when_it_is_overdue)
 }
 END_TEST
 
+/* Silencing the cause does not make the files readable. */
+START_TEST(no_remedy_restarts_confluent_or_updates_boot_files_without_the_files)
+{
+	findings_add(&list, (enum finding_id)_i, "mgt2", 1, "detail");
+	findings_add(&list, (enum finding_id)_i, NULL, 1, "detail");
+	findings_add(&list, FINDING_FILES_UNREADABLE, "mgt2", 0, "timeout");
+	findings_finish(&list, "files_unreadable");
+	for (size_t i = 0; i < list.n; i++) {
+		ck_assert_ptr_null(strstr(list.at[i].remedy, "restart confluent"));
+		ck_assert_ptr_null(strstr(list.at[i].remedy, "updateboot"));
+	}
+}
+END_TEST
+
+START_TEST(unreadable_files_explain_missing_profiles_but_not_the_outage_of_another_member)
+{
+	findings_add(&list, FINDING_PENDING_PROFILE, NULL, 1, "n1");
+	findings_add(&list, FINDING_PENDING_PXE, NULL, 1, "n2");
+	findings_add(&list, FINDING_OUTAGE, "mgt3", 0, "confluent is not running");
+	findings_add(&list, FINDING_FILES_UNREADABLE, "mgt2", 0, "timeout");
+	findings_finish(&list, NULL);
+	ck_assert_uint_eq(list.n, 2);
+	ck_assert_ptr_nonnull(strstr(list.at[0].remedy, "On mgt3: systemctl restart confluent"));
+}
+END_TEST
+
 START_TEST(findings_about_nodes_name_one_and_its_values)
 {
 	facts.nodes.left_alone = 1;
@@ -520,6 +546,10 @@ static Suite *make_suite(void)
 	tcase_add_test(t, a_wrong_clock_replaces_its_consequences);
 	tcase_add_test(t, a_small_silenced_or_foreign_cause_explains_nothing);
 	tcase_add_test(t, an_interrupted_installation_is_a_warning_only_when_it_is_overdue);
+	tcase_add_loop_test(t, no_remedy_restarts_confluent_or_updates_boot_files_without_the_files,
+		0, FINDING_ROWS);
+	tcase_add_test(
+		t, unreadable_files_explain_missing_profiles_but_not_the_outage_of_another_member);
 	tcase_add_test(t, findings_about_nodes_name_one_and_its_values);
 	tcase_add_test(t, what_may_quote_an_attribute_is_not_public);
 	tcase_add_test(t, healthy_sites_have_no_finding);
