@@ -6,8 +6,10 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "findings/findings.h"
 #include "model/db.h"
 #include "model/deployment.h"
+#include "noderange/noderange.h"
 #include "wire/fields.h"
 
 /* A transaction takes 1 MiB. Only thousands of very long names get near this. */
@@ -15,6 +17,9 @@
 #define ENTRY_OVERHEAD 96
 /* Within this time a node that has missed its answer is armed again. */
 #define ROLLBACK_TIME (10 * USEC_PER_SEC)
+/* A remedy has to hold the whole noderange, so a longer one is split. */
+#define RANGE_MAX (FINDING_TEXT_MAX - 512)
+#define NAMES_MAX 1024
 
 static const char *const step_names[] = {[STEP_PENDING] = "pending", [STEP_STAGED] = "staged"};
 
@@ -259,6 +264,35 @@ usec_t installers_find_running(
 		longest = usec_max(longest, left);
 	}
 	return longest;
+}
+
+char *installers_fold(const char *const *names, size_t *n)
+{
+	for (*n = MIN(*n, (size_t)NAMES_MAX);; *n /= 2) {
+		char *range = noderange_fold(names, *n);
+
+		if (strlen(range) <= RANGE_MAX)
+			return range;
+		free(range);
+	}
+}
+
+/* `nodedeploy -c` leaves a staged node as it is. The values are emptied, because a cleared one could be inherited from a group. */
+void installers_advise_giving_up(json *notes, const char *const *names, size_t n)
+{
+	while (n > 0) {
+		size_t some = n;
+		CLEANUP(freep) char *range = installers_fold(names, &some);
+		CLEANUP(freep) char *word = findings_quote(range);
+		CLEANUP(freep)
+		char *note = xasprintf("Only if %s dead: nodeattrib %s " DEPLOYMENT_PENDING
+				       "= " DEPLOYMENT_STAGED "=",
+			some == 1 ? "the installer is" : "the installers are", word);
+
+		json_add_str(notes, note);
+		names += some;
+		n -= some;
+	}
 }
 
 void casualties_done(struct casualties *casualties)

@@ -83,6 +83,11 @@ void installers_decode(struct installers *list, const char *value, size_t len);
 usec_t installers_find_running(
 	const struct installers *list, const struct db *db, usec_t wall, struct bitset *nodes);
 
+/* Returns a noderange that fits into a remedy, for the first *n names or fewer; *n becomes their number. The caller frees it. */
+char *installers_fold(const char *const *names, size_t *n);
+/* Adds sentences to the array, whose commands together make a stop no longer wait for these nodes. */
+void installers_advise_giving_up(json *notes, const char *const *names, size_t n);
+
 /* Nodes that have not finished since their server, or only its confluent, was lost. */
 struct casualties {
 	struct bitset cut_off;

@@ -148,8 +148,7 @@ static struct finding *findings_append(
 	return f;
 }
 
-/* Remedies are pasted into a shell. The caller frees the result. */
-static char *findings_quote(const char *name)
+char *findings_quote(const char *name)
 {
 	struct line line = {.len = 0};
 

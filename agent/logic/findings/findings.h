@@ -73,6 +73,9 @@ const char *finding_level_name(enum finding_level level);
 /* FINDING_ROWS: there is no such row. */
 enum finding_id finding_find(const char *id);
 
+/* Returns the name as one word for a shell, into which remedies are pasted. The caller frees it. */
+char *findings_quote(const char *name);
+
 /* Adds a finding with the texts of its row; member and detail may be NULL. The result is valid until the next addition. */
 struct finding *findings_add(struct findings *list, enum finding_id id, const char *member,
 	size_t n, const char *detail);

@@ -13,11 +13,6 @@
 #include "member/member.h"
 #include "model/db.h"
 #include "model/keys.h"
-#include "noderange/noderange.h"
-
-/* A remedy has to hold the whole noderange, so a longer one becomes several findings. */
-#define RANGE_MAX (FINDING_TEXT_MAX - 512)
-#define NAMES_MAX 1024
 
 static void casualties_add(
 	struct gather *g, const struct bitset *nodes, const char *server, enum casualty_kind kind)
@@ -32,11 +27,8 @@ static void casualties_add(
 	for (size_t i = 0; i < n; i++)
 		names[i] = db_node_name(db, sorted[i]);
 	for (size_t done = 0; done < n; done += row.n) {
-		for (row.n = MIN(n - done, NAMES_MAX);; row.n /= 2) {
-			row.noderange = gather_keep(g, noderange_fold(names + done, row.n));
-			if (strlen(row.noderange) <= RANGE_MAX)
-				break;
-		}
+		row.n = n - done;
+		row.noderange = gather_keep(g, installers_fold(names + done, &row.n));
 		f->casualties = xgrow(f->casualties, f->n_casualties, sizeof(*f->casualties));
 		f->casualties[f->n_casualties++] = row;
 	}

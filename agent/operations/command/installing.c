@@ -15,7 +15,8 @@
 
 #define MINUTE (60 * USEC_PER_SEC)
 
-char *installing_describe(const struct command *cmd, const char *const *members, size_t n)
+char *installing_describe(
+	const struct command *cmd, const char *const *members, size_t n, json *notes)
 {
 	struct member *self = cmd->env->parts->member;
 	const struct db *db = command_db(cmd, NULL);
@@ -44,6 +45,7 @@ char *installing_describe(const struct command *cmd, const char *const *members,
 	count = db_sorted(db, &nodes, &sorted);
 	row_names_of_nodes(&names, db, sorted, count);
 	range = row_names_text(names.at, count);
+	installers_advise_giving_up(notes, names.at, count);
 	return xasprintf("%zu %s installing from %s: %s (wait up to %d min, or use --force)", count,
 		count == 1 ? "node is" : "nodes are", servers, range,
 		(int)((longest + MINUTE - 1) / MINUTE));

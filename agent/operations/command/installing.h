@@ -7,10 +7,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "wire/json.h"
+
 struct command;
 
-/* Returns a sentence that names the nodes that are installing from these members; the caller frees it. NULL: none is. */
-char *installing_describe(const struct command *cmd, const char *const *members, size_t n);
+/* Returns a sentence that names the nodes that are installing from these members; the caller frees it. NULL: none is.
+ * Adds the way to give them up to the array `notes`. */
+char *installing_describe(
+	const struct command *cmd, const char *const *members, size_t n, json *notes);
 /* True: the member deploys, and has been offering a boot to some node. Confluent does not report who has taken an offer. */
 bool installing_may_begin(const struct command *cmd, const char *member);
 

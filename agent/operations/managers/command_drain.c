@@ -142,8 +142,8 @@ static void drain_refuse_stop(struct command *cmd, json *answer)
 	command_reply(cmd, frame);
 }
 
-/* A no after the order was written. Unlike an error, it lets the client ask again. */
-static void drain_revoke_yes(struct drain *d, const char *id, const char *text)
+/* A no after the order was written. Unlike an error, it lets the client ask again. Takes notes, which may be NULL. */
+static void drain_revoke_yes(struct drain *d, const char *id, const char *text, json *notes)
 {
 	json *answer = json_new_object(), *reason = json_new_object();
 
@@ -153,6 +153,8 @@ static void drain_revoke_yes(struct drain *d, const char *id, const char *text)
 	json_set_str(reason, "id", id);
 	json_set_str(reason, "text", text);
 	json_add(json_set(answer, "reasons", json_new_array()), reason);
+	if (notes)
+		json_set(answer, "notes", notes);
 	drain_refuse_stop(d->cmd, answer);
 }
 
@@ -166,7 +168,7 @@ static void drain_stop_waiting(struct drain *d, const char *why)
 			 "undrain %s ends it)",
 		why, d->cmd->name, (long long)left, left == 1 ? " is" : "s are", d->cmd->name);
 	if (d->stop)
-		drain_revoke_yes(d, "unfinished", text);
+		drain_revoke_yes(d, "unfinished", text, NULL);
 	else
 		command_fail(d->cmd, text);
 }
@@ -187,10 +189,12 @@ static void drain_warn_of_quorum(const struct drain *d)
 static bool drain_refuse_for_installers(struct drain *d)
 {
 	const char *member = d->cmd->name;
-	CLEANUP(freep) char *text = d->force ? NULL : installing_describe(d->cmd, &member, 1);
+	CLEANUP(json_freep) json *notes = json_new_array();
+	CLEANUP(freep)
+	char *text = d->force ? NULL : installing_describe(d->cmd, &member, 1, notes);
 
 	if (text)
-		drain_revoke_yes(d, "installing", text);
+		drain_revoke_yes(d, "installing", text, TAKE(notes));
 	return text != NULL;
 }
 

@@ -161,7 +161,7 @@ static void can_stop_answer(struct can_stop *w)
 
 	/* A drain waits for installers after its order, since only that keeps further ones away. */
 	if (!w->force && !w->facts.drains)
-		installing = installing_describe(w->cmd, w->without, w->n_named);
+		installing = installing_describe(w->cmd, w->without, w->n_named, lists.notes);
 	w->facts.installing = installing;
 	w->facts.unwritable = *w->alarm.text ? w->alarm.text : finding;
 	w->facts.leaderless = !roster_leader_member(member_roster(w->cmd->env->parts->member));

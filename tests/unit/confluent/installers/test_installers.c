@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -251,6 +252,52 @@ START_TEST(the_record_shows_what_has_become_of_an_installation)
 }
 END_TEST
 
+static const struct {
+	const char *names[3];
+	size_t n;
+	const char *note;
+} advice[] = {
+	{{"n1"}, 1,
+		"Only if the installer is dead: nodeattrib n1 deployment.pendingprofile= "
+		"deployment.stagedprofile="},
+	{{"n1", "n2", "n3"}, 3,
+		"Only if the installers are dead: nodeattrib 'n[1:3]' deployment.pendingprofile= "
+		"deployment.stagedprofile="},
+};
+
+START_TEST(the_line_for_dead_installers_is_fit_for_a_shell)
+{
+	CLEANUP(json_freep) json *notes = json_new_array();
+
+	installers_advise_giving_up(notes, advice[_i].names, advice[_i].n);
+	ck_assert_uint_eq(json_count(notes), 1);
+	ck_assert_str_eq(json_text(json_first(notes)), advice[_i].note);
+}
+END_TEST
+
+START_TEST(the_lines_for_many_dead_installers_leave_none_out)
+{
+	CLEANUP(json_freep) json *notes = json_new_array();
+	char texts[26 * 26][8];
+	const char *names[ARRAY_SIZE(texts)];
+	const json *note;
+	size_t found = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+		snprintf(texts[i], sizeof(texts[i]), "Q%c%cZ", (int)('a' + i / 26),
+			(int)('a' + i % 26));
+		names[i] = texts[i];
+	}
+	installers_advise_giving_up(notes, names, ARRAY_SIZE(names));
+	ck_assert_uint_gt(json_count(notes), 1);
+	json_foreach (note, notes) {
+		for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+			found += strstr(json_text(note), names[i]) != NULL;
+	}
+	ck_assert_uint_eq(found, ARRAY_SIZE(names));
+}
+END_TEST
+
 static const char *const invalid[] = {
 	"",
 	"[]",
@@ -275,6 +322,9 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(
 		tcase, the_record_shows_what_has_become_of_an_installation, 0, ARRAY_SIZE(stories));
 	tcase_add_loop_test(tcase, an_invalid_record_has_no_installers, 0, ARRAY_SIZE(invalid));
+	tcase_add_loop_test(
+		tcase, the_line_for_dead_installers_is_fit_for_a_shell, 0, ARRAY_SIZE(advice));
+	tcase_add_test(tcase, the_lines_for_many_dead_installers_leave_none_out);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }
