@@ -1,18 +1,20 @@
 """A planned stop waits for the nodes that install from the member, and status names those whose server was lost."""
 
+import contextlib
 import json
+import shlex
 import time
 
 import pytest
 
 from harness import shipped
-from harness.deploying import Deployers
+from harness.deploying import DeadMount, Deployers
 from harness.findings import findings, wait_finding, wait_no_finding
 from harness.following import DEADLINE
 from harness.installer import Installer, arm, meanwhile
 from harness.wait import wait_until
 
-pytestmark = [pytest.mark.stand_in, pytest.mark.needs("root")]
+pytestmark = pytest.mark.needs("root")
 
 ALL = "collective.managercandidates=mgt1,mgt2,mgt3"
 PROFILES = {"image": {"rootimg.sfs": "", "profile.yaml": "kernelargs: quiet # add installtodisk to install\n"},
@@ -21,8 +23,8 @@ PROFILES = {"image": {"rootimg.sfs": "", "profile.yaml": "kernelargs: quiet # ad
 
 
 @pytest.fixture(name="site")
-def make_site(new_site):
-    site = new_site(confluent=Deployers(real=False))
+def make_site(new_site, request):
+    site = new_site(confluent=Deployers(real=False) if request.node.get_closest_marker("stand_in") else Deployers())
     site.confluents.start()
     site.run("nodedefine probe")
     site.wait_voters(3)
@@ -60,6 +62,7 @@ def reasons(member, *words):
     return [row["text"] for row in json.loads(answer.out).get("reasons", [])]
 
 
+@pytest.mark.stand_in
 @pytest.mark.essential
 @pytest.mark.takes(45)
 def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
@@ -99,6 +102,7 @@ def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
     wait_recorded(site, server)
 
 
+@pytest.mark.stand_in
 @pytest.mark.takes(15)
 def test_an_installer_holds_a_stop_over_a_restart_but_only_for_an_hour(site):
     mgt1, server = site.agents[0], site.servers[1]
@@ -114,6 +118,7 @@ def test_an_installer_holds_a_stop_over_a_restart_but_only_for_an_hour(site):
     assert not findings(mgt1, "install_cut_off")
 
 
+@pytest.mark.stand_in
 @pytest.mark.essential
 @pytest.mark.takes(25)
 def test_the_installers_of_a_lost_server_are_named_until_they_are_dealt_with(site):
@@ -142,6 +147,70 @@ def test_the_installers_of_a_lost_server_are_named_until_they_are_dealt_with(sit
         wait_recorded(site, server)
 
 
+@pytest.mark.confluent
+@pytest.mark.takes(15)
+def test_the_printed_line_gives_up_dead_installers(site):
+    mgt1, server = site.agents[0], site.servers[1]
+    nodes = [begin(site, name, server) for name in ("a1", "a2", "a3")]
+    assert nodes[0].step("staged", server)
+    wait_recorded(site, server, "a1", "a2", "a3")
+    line = "nodeattrib 'a[1:3]' deployment.pendingprofile= deployment.stagedprofile="
+    assert f"dead: {line}\n" in mgt1.collective("status", "--can-stop", "mgt2").out
+    refusal = mgt1.collective("drain", "mgt2", "--stop", "--no-wait")
+    assert refusal.rc != 0 and f"dead: {line}\n" in refusal.err
+    if server.confluent:
+        assert server.tool("sh", "-c", line).rc == 0
+    else:
+        server.agent.run(*shlex.split(line))
+    wait_recorded(site, server)
+    assert mgt1.collective("drain", "mgt2", "--stop", "--no-wait").rc == 0
+    assert [site.stored(node.name, "deployment.apiarmed") for node in nodes] == ["", "", ""]
+
+
+@pytest.mark.confluent
+@pytest.mark.takes(18)
+def test_the_installers_of_a_restarted_confluent_are_named_until_they_report(site):
+    mgt1, server = site.agents[0], site.servers[1]
+    alive, _ = [begin(site, name, server) for name in ("a1", "a2")]
+    wait_recorded(site, server, "a1", "a2")
+    with shipped.terminated("agent", server), shipped.killed("confluent", server):
+        record = json.loads(site.etcd.get(site.key("installers/mgt2")).value)
+        record["nodes"]["a2"]["at"] -= 3600
+        site.etcd.put(site.key("installers/mgt2"), json.dumps(record))
+    row = wait_finding(mgt1, "install_interrupted")
+    assert (row["level"], row["text"]) == ("notice", "1 node was installing when confluent on mgt2 was interrupted: a1")
+    assert wait_finding(mgt1, "install_overdue")["remedy"].endswith("if it has failed: nodedeploy -r -n a2")
+    wait_until(lambda: alive.step("staged", server), DEADLINE, "the report")
+    wait_no_finding(mgt1, "install_interrupted")
+
+
+@pytest.mark.real_confluent
+@pytest.mark.takes(90)
+def test_an_installer_is_named_when_the_guard_kills_a_confluent_that_waits_for_its_files(site):
+    mgt1, server = site.agents[0], site.servers[1]
+    node = begin(site, "a1", server)
+    arm(site, "a2", ALL)
+    wait_recorded(site, server, "a1")
+    with (server.may_lose("confluent"), contextlib.closing(DeadMount(server, server.files)),
+          contextlib.closing(DeadMount(server, "/var/lib/confluent", process="confluent"))):
+        with pytest.raises(TimeoutError):
+            server.confluent.ask("retrieve", "/deployment/profiles/", timeout=2)
+        assert not node.step("staged", server, timeout=2)
+        wait_finding(mgt1, "files_unreadable", "mgt2")
+        assert wait_finding(mgt1, "outage", "mgt2")["remedy"].startswith("First fix the mount")
+        advice = mgt1.collective("status", "--all").out + mgt1.collective("check").out
+        assert "restart confluent" not in advice and "updateboot" not in advice
+
+        # The guard kills a confluent that hangs once the key of another node waits for it.
+        Installer("a2", node.uuid).step("key", site.servers[0], timeout=2)
+        wait_until(lambda: not server.process("confluent").running, 3 * DEADLINE, "the guard to kill confluent")
+        assert wait_finding(mgt1, "install_interrupted")["text"].endswith(": a1")
+        server.restart_lost()
+    wait_no_finding(mgt1, "outage", deadline=3 * DEADLINE)
+    assert site.stored("a1", "deployment.pendingprofile") == "tiny" and findings(mgt1, "install_interrupted")
+
+
+@pytest.mark.stand_in
 def test_an_undo_gives_only_diskless_nodes_their_profile_back(site):
     site.run("nodedefine d1 deployment.pendingprofile=image")
     site.run("nodedefine d2 deployment.pendingprofile=clone")

@@ -47,9 +47,10 @@ class Deployer(Server):
         self.udp, self.web, self.tls = {}, None, None
         self.api, self.has_ipxe = None, True
 
-    def shell(self, script, *arguments, **kwargs):
-        """Runs it in the agent's mount namespace."""
-        run("nsenter", "-m", "-t", self.agent.process.pid, "sh", "-ec", script, "sh", *arguments, **kwargs)
+    def shell(self, script, *arguments, process=None, **kwargs):
+        """Runs it in the mount namespace of that process, or else of the agent."""
+        pid = (process or self.agent.process).pid
+        run("nsenter", "-m", "-t", pid, "sh", "-ec", script, "sh", *arguments, **kwargs)
 
     # files
 
@@ -239,18 +240,18 @@ class Deployers(StandIns):
 
 
 class DeadMount:
-    """A file system at `path` that never answers, for the server's agent alone. All but `owner` get EACCES.
+    """A file system at `path` that never answers, for that process of the server alone. All but `owner` get EACCES.
 
     Who waits for it can be killed, as with NFS. After swallow(), those who wait then can't."""
 
-    def __init__(self, server, path, owner=0):
+    def __init__(self, server, path, owner=0, process="agent"):
         try:
             self.fd = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
         except OSError as error:
             missing(f"/dev/fuse: {error.strerror}")
-        self.server, self.path = server, path
+        self.server, self.path, self.process = server, path, server.process(process)
         server.shell(f'mount -i -t fuse -o fd={self.fd},rootmode=40000,user_id={owner},group_id=0 dead "$1"', path,
-                     pass_fds=[self.fd])
+                     process=self.process, pass_fds=[self.fd])
         unique = struct.unpack_from("8xQ", os.read(self.fd, 1 << 20))[0]
         # the answer to FUSE_INIT: protocol 7.22, without any feature
         os.write(self.fd, struct.pack("IiQIIIIHHI", 40, 0, unique, 7, 22, 0, 0, 0, 0, 4096))
@@ -265,5 +266,5 @@ class DeadMount:
 
     def close(self):
         os.close(self.fd)
-        if self.server.agent.running:
-            self.server.shell('umount -c -l "$1"', self.path)
+        if self.process.running:
+            self.server.shell('umount -c -l "$1"', self.path, process=self.process)
