@@ -23,8 +23,8 @@ PROFILES = {"image": {"rootimg.sfs": "", "profile.yaml": "kernelargs: quiet # ad
 
 
 @pytest.fixture(name="site")
-def make_site(new_site, request):
-    site = new_site(confluent=Deployers(real=False) if request.node.get_closest_marker("stand_in") else Deployers())
+def make_site(new_site):
+    site = new_site(confluent=Deployers(real=False))
     site.confluents.start()
     site.run("nodedefine probe")
     site.wait_voters(3)
@@ -38,6 +38,12 @@ def make_site(new_site, request):
     # This also has each member inspect its files.
     wait_until(lambda: site.agents[0].collective("status", "--wait", "--timeout", "0").rc == 0, DEADLINE, "OK", 1)
     return site
+
+
+@pytest.fixture(name="plain")
+def make_plain_site(new_site):
+    """It has no profiles, and the real confluent if there is one."""
+    return new_site().start(3)
 
 
 def begin(site, name, server, profile="tiny"):
@@ -148,12 +154,12 @@ def test_the_installers_of_a_lost_server_are_named_until_they_are_dealt_with(sit
 
 
 @pytest.mark.confluent
-@pytest.mark.takes(15)
-def test_the_printed_line_gives_up_dead_installers(site):
-    mgt1, server = site.agents[0], site.servers[1]
-    nodes = [begin(site, name, server) for name in ("a1", "a2", "a3")]
+@pytest.mark.takes(10)
+def test_the_printed_line_gives_up_dead_installers(plain):
+    mgt1, server = plain.agents[0], plain.servers[1]
+    nodes = [begin(plain, name, server) for name in ("a1", "a2", "a3")]
     assert nodes[0].step("staged", server)
-    wait_recorded(site, server, "a1", "a2", "a3")
+    wait_recorded(plain, server, "a1", "a2", "a3")
     line = "nodeattrib 'a[1:3]' deployment.pendingprofile= deployment.stagedprofile="
     assert f"dead: {line}\n" in mgt1.collective("status", "--can-stop", "mgt2").out
     refusal = mgt1.collective("drain", "mgt2", "--stop", "--no-wait")
@@ -162,23 +168,28 @@ def test_the_printed_line_gives_up_dead_installers(site):
         assert server.tool("sh", "-c", line).rc == 0
     else:
         server.agent.run(*shlex.split(line))
-    wait_recorded(site, server)
+    wait_recorded(plain, server)
     assert mgt1.collective("drain", "mgt2", "--stop", "--no-wait").rc == 0
-    assert [site.stored(node.name, "deployment.apiarmed") for node in nodes] == ["", "", ""]
+    assert [plain.stored(node.name, "deployment.apiarmed") for node in nodes] == ["", "", ""]
 
 
 @pytest.mark.confluent
-@pytest.mark.takes(18)
-def test_the_installers_of_a_restarted_confluent_are_named_until_they_report(site):
-    mgt1, server = site.agents[0], site.servers[1]
-    alive, _ = [begin(site, name, server) for name in ("a1", "a2")]
-    wait_recorded(site, server, "a1", "a2")
-    with shipped.terminated("agent", server), shipped.killed("confluent", server):
-        record = json.loads(site.etcd.get(site.key("installers/mgt2")).value)
-        record["nodes"]["a2"]["at"] -= 3600
-        site.etcd.put(site.key("installers/mgt2"), json.dumps(record))
+@pytest.mark.takes(10)
+def test_the_installers_of_a_restarted_confluent_are_named_until_they_report(plain):
+    mgt1, server = plain.agents[0], plain.servers[1]
+    alive, _ = [begin(plain, name, server) for name in ("a1", "a2")]
+    wait_recorded(plain, server, "a1", "a2")
+    with shipped.terminated("agent", server):
+        server.process("confluent").kill()
+        server.start("confluent")
     row = wait_finding(mgt1, "install_interrupted")
-    assert (row["level"], row["text"]) == ("notice", "1 node was installing when confluent on mgt2 was interrupted: a1")
+    assert row["text"] == "2 nodes were installing when confluent on mgt2 was interrupted: a[1:2]"
+    assert row["level"] == "notice"
+
+    with shipped.terminated("agent", server):
+        record = json.loads(plain.etcd.get(plain.key("installers/mgt2")).value)
+        record["nodes"]["a2"]["at"] -= 3600
+        plain.etcd.put(plain.key("installers/mgt2"), json.dumps(record))
     assert wait_finding(mgt1, "install_overdue")["remedy"].endswith("if it has failed: nodedeploy -r -n a2")
     wait_until(lambda: alive.step("staged", server), DEADLINE, "the report")
     wait_no_finding(mgt1, "install_interrupted")
@@ -186,12 +197,12 @@ def test_the_installers_of_a_restarted_confluent_are_named_until_they_report(sit
 
 @pytest.mark.real_confluent
 @pytest.mark.takes(90)
-def test_an_installer_is_named_when_the_guard_kills_a_confluent_that_waits_for_its_files(site):
-    mgt1, server = site.agents[0], site.servers[1]
-    node = begin(site, "a1", server)
-    arm(site, "a2", ALL)
-    wait_recorded(site, server, "a1")
-    with (server.may_lose("confluent"), contextlib.closing(DeadMount(server, server.files)),
+def test_an_installer_is_named_when_the_guard_kills_a_confluent_that_waits_for_its_files(plain):
+    mgt1, server = plain.agents[0], plain.servers[1]
+    node = begin(plain, "a1", server)
+    arm(plain, "a2", ALL)
+    wait_recorded(plain, server, "a1")
+    with (server.may_lose("confluent"), contextlib.closing(DeadMount(server, "/var/lib/confluent")),
           contextlib.closing(DeadMount(server, "/var/lib/confluent", process="confluent"))):
         with pytest.raises(TimeoutError):
             server.confluent.ask("retrieve", "/deployment/profiles/", timeout=2)
@@ -202,12 +213,12 @@ def test_an_installer_is_named_when_the_guard_kills_a_confluent_that_waits_for_i
         assert "restart confluent" not in advice and "updateboot" not in advice
 
         # The guard kills a confluent that hangs once the key of another node waits for it.
-        Installer("a2", node.uuid).step("key", site.servers[0], timeout=2)
+        Installer("a2", node.uuid).step("key", plain.servers[0], timeout=2)
         wait_until(lambda: not server.process("confluent").running, 3 * DEADLINE, "the guard to kill confluent")
         assert wait_finding(mgt1, "install_interrupted")["text"].endswith(": a1")
         server.restart_lost()
     wait_no_finding(mgt1, "outage", deadline=3 * DEADLINE)
-    assert site.stored("a1", "deployment.pendingprofile") == "tiny" and findings(mgt1, "install_interrupted")
+    assert plain.stored("a1", "deployment.pendingprofile") == "tiny" and findings(mgt1, "install_interrupted")
 
 
 @pytest.mark.stand_in

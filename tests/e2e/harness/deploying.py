@@ -47,10 +47,9 @@ class Deployer(Server):
         self.udp, self.web, self.tls = {}, None, None
         self.api, self.has_ipxe = None, True
 
-    def shell(self, script, *arguments, process=None, **kwargs):
-        """Runs it in the mount namespace of that process, or else of the agent."""
-        pid = (process or self.agent.process).pid
-        run("nsenter", "-m", "-t", pid, "sh", "-ec", script, "sh", *arguments, **kwargs)
+    def shell(self, script, *arguments, **kwargs):
+        """Runs it in the agent's mount namespace."""
+        run("nsenter", "-m", "-t", self.agent.process.pid, "sh", "-ec", script, "sh", *arguments, **kwargs)
 
     # files
 
@@ -249,12 +248,15 @@ class DeadMount:
             self.fd = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
         except OSError as error:
             missing(f"/dev/fuse: {error.strerror}")
-        self.server, self.path, self.process = server, path, server.process(process)
-        server.shell(f'mount -i -t fuse -o fd={self.fd},rootmode=40000,user_id={owner},group_id=0 dead "$1"', path,
-                     process=self.process, pass_fds=[self.fd])
+        self.process, self.path = server.process(process), path
+        options = f"fd={self.fd},rootmode=40000,user_id={owner},group_id=0"
+        self._run("mount", "-i", "-t", "fuse", "-o", options, "dead", path, pass_fds=[self.fd])
         unique = struct.unpack_from("8xQ", os.read(self.fd, 1 << 20))[0]
         # the answer to FUSE_INIT: protocol 7.22, without any feature
         os.write(self.fd, struct.pack("IiQIIIIHHI", 40, 0, unique, 7, 22, 0, 0, 0, 0, 4096))
+
+    def _run(self, *argv, **kwargs):
+        run("nsenter", "-m", "-t", self.process.pid, *argv, **kwargs)
 
     def swallow(self):
         """Takes the requests that are waiting, and returns their number."""
@@ -267,4 +269,4 @@ class DeadMount:
     def close(self):
         os.close(self.fd)
         if self.process.running:
-            self.server.shell('umount -c -l "$1"', self.path, process=self.process)
+            self._run("umount", "-c", "-l", self.path)
