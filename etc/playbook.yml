@@ -390,7 +390,7 @@
       block:
         - name: Name them
           ansible.builtin.debug:
-            msg: "{{ (turn.stdout | from_json).reasons[0].text }}"
+            msg: "{{ [(turn.stdout | from_json).reasons[0].text] + (turn.stdout | from_json).notes | default([]) }}"
 
         - name: Wait until they have finished
           ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --reason playbook --timeout 70m
