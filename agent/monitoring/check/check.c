@@ -175,6 +175,7 @@ static void check_on_timer(void *arg)
 	loop_timer_after(check->timer, CHECK_PERIOD);
 	if (!check_has_confluent(check)) {
 		check->facts_at = loop_now(check->env.rt->loop);
+		status_set_named(check->env.status, NULL);
 		check_publish(check, NULL);
 	} else if (!check->request) {
 		check->asked_at = loop_now(check->env.rt->loop);

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/textfile.h"
 #include "conf/conf.h"
+#include "identity/address.h"
 
 #define FILE_MAX	   ((size_t)1 << 20)
 #define ADDRESS_CHARACTERS "0123456789abcdefABCDEF.:"
@@ -28,10 +29,12 @@ static void web_config_parse_line(struct floating *found, const char *line)
 		CLEANUP(freep) char *word = xstrndup(at, strspn(at, ADDRESS_CHARACTERS));
 
 		at += strlen(word);
-		if (conf_is_ip(word)) {
-			free(last);
-			last = TAKE(word);
-		}
+		if (!conf_is_ip(word))
+			continue;
+		if (last && !address_is_here(last))
+			return;
+		free(last);
+		last = TAKE(word);
 	}
 	if (last)
 		floating_add(found, last);

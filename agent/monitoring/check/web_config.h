@@ -2,7 +2,8 @@
  * Which addresses this server's web server gives to nodes as their `deploy_server`, in place of the one that confluent names.
  *
  * The answer that has the address needs a node's key, so it is read from the configuration of Apache and nginx: the last address
- * of each line that mentions deploy_server. That also finds rules that differ from the examples. It blocks on the disk.
+ * of each line that mentions deploy_server. That also finds rules that differ from the examples. A rule that replaces an
+ * address which this server does not have never applies, and is skipped. It blocks on the disk.
  */
 #ifndef CHECK_WEB_CONFIG_H
 #define CHECK_WEB_CONFIG_H

@@ -32,7 +32,7 @@ struct floating_watch {
 void floating_watch_set_named(struct floating_watch *w, const json *named)
 {
 	json_free(w->named);
-	w->named = json_clone(named);
+	w->named = named ? json_clone(named) : NULL;
 }
 
 void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
@@ -129,19 +129,23 @@ void floating_watch_update(struct floating_watch *w, struct gather *g)
 	free(r.all);
 }
 
-static struct floating_facts fault_facts(const struct holders_fault *fault, const struct gather *g)
+static struct floating_facts fault_facts(const struct holders_fault *fault, usec_t before)
 {
-	const struct runtime *rt = g->env->rt;
-
-	if (loop_now(rt->loop) - fault->since < rt->conf->member.ttl + SETTLE)
+	if (fault->since > before)
 		return (struct floating_facts){0};
 	return (struct floating_facts){fault->address, fault->members};
 }
 
 void floating_watch_gather(const struct floating_watch *w, struct gather *g)
 {
-	g->facts.unheld = fault_facts(&w->holders.unheld, g);
-	g->facts.shared = fault_facts(&w->holders.shared, g);
+	const struct runtime *rt = g->env->rt;
+	usec_t before = loop_now(rt->loop) - rt->conf->member.ttl - SETTLE;
+
+	g->facts.shared = fault_facts(&w->holders.shared, before);
+	/* A server whose agent has stopped reports nothing, but rightly keeps its address while its confluent serves. */
+	if (roster_list(member_roster(g->member), ROSTER_OFFLINE, NULL, NULL, 0))
+		before -= rt->conf->hardware.grace;
+	g->facts.unheld = fault_facts(&w->holders.unheld, before);
 }
 
 struct floating_watch *floating_watch_new(void)

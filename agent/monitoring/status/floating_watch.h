@@ -14,7 +14,7 @@ struct gather;
 struct floating_watch *floating_watch_new(void);
 /* NULL is fine. */
 void floating_watch_free(struct floating_watch *watch);
-/* Copies the array of addresses that the web server names (check/web_config.h). */
+/* Copies the array of addresses that the web server names (check/web_config.h). NULL: none. */
 void floating_watch_set_named(struct floating_watch *watch, const json *named);
 /* Adds the facts about this server. */
 void floating_watch_gather_own(const struct floating_watch *watch, struct gather *g);

@@ -193,16 +193,22 @@ def test_the_status_watches_the_addresses(site):
 @pytest.mark.takes(60)
 def test_the_recipe_is_removed_from_a_site_in_use(site):
     mgt1, mgt2, _ = site.servers.values()
-    node = site.nodes[0]
+    old, by_dhcp = site.nodes[0], site.nodes[2]
+    rule, reload = blocks("Survive the loss of a server", "deployment.md")[0][3:]
+    exchanged = rule.replace("s/FIXED/10.1.0.2/; s/FLOATING/", "s/FLOATING/10.1.0.2/; s/FIXED/")
+    ((on_nodes,),) = blocks("Remove the floating addresses", "reference/installers.md")
+    for node in site.nodes:
+        node.write("/etc/yum.repos.d/os.repo", f"baseurl=https://{node.configured('deploy_server')}/\n")
     with Operator(mgt1):
         for server in site.servers.values():
-            server.type(for_server(server, "rm /etc/httpd/conf.d/floating.conf && systemctl reload httpd"))
+            server.type(f"{for_server(server, exchanged)} && {reload}")
+        mgt1.type(on_nodes.strip())
+        assert old.configured("deploy_server") == mgt2.address and mgt2.address in old.shell("cat /etc/yum.repos.d/*")
+        begin(by_dhcp, mgt2)
         for server in site.servers.values():
-            server.type("systemctl disable --now keepalived")
-        node.type("bash /etc/confluent/functions run_remote_parts post.d")
-        begin(node, mgt2)
-        assert node.configured("deploy_server") == mgt2.address
-        node.finish()
+            server.type(for_server(server, f"systemctl disable --now keepalived && rm {rule.split('>')[1]} && {reload}"))
+        by_dhcp.finish()
+    assert_installed(mgt1, [by_dhcp])
     repeat(mgt1, "collective check")
     settle(mgt1)
 
@@ -240,6 +246,13 @@ def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
     mgt2.type("systemctl start confluent")
     repeat(mgt2, "/usr/share/collective/serves-nodes && [ ! -e /run/collective-only-address ] && nodepower compute")
     holds_for(lambda: mgt2.holds(mgt2.address), 5, "the address stays", every=0.5)
+
+    # A broken mount of a file server that needs no floating address is no reason to keep one.
+    broken = ("mount -t tmpfs {}:/share /var/lib/confluent; "
+              "/usr/share/collective/serves-nodes; echo $?; rm -f /run/collective-only-address")
+    for file_server, status in (("10.77.0.200", "1"), ("10.1.0.200", "0")):
+        script = "umount /var/lib/confluent; " + broken.format(file_server)
+        assert mgt2.run("unshare", "--mount", "sh", "-c", script).strip() == status
 
     mgt2.type("systemctl stop keepalived")
     assert wait_finding(mgt1, "floating_none")["member"] == "mgt2"

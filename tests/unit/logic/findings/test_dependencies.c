@@ -128,7 +128,7 @@ START_TEST(addresses_are_missing_or_shared)
 	expect_finding("address_missing", "mgt1 does not have its address 10.0.0.1, and uses 192");
 	facts.unheld = (struct floating_facts){"10.1.0.12", "mgt2"};
 	expect_finding("floating_unheld", "holds the floating address 10.1.0.12");
-	ck_assert(strstr(list.at[0].remedy, "On mgt2: systemctl restart keepalived"));
+	ck_assert(strstr(list.at[0].remedy, "On mgt2: systemctl start keepalived"));
 	facts.shared = (struct floating_facts){"10.1.0.12", "mgt1,mgt2"};
 	expect_finding("floating_shared", "10.1.0.12: mgt1,mgt2");
 	facts.own.no_floating = "10.1.0.1,10.1.0.2";

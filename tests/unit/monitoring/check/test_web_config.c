@@ -18,7 +18,7 @@ static const struct {
 	{"httpd", "a.conf", RULE "\n", "10.1.0.12 "},
 	{"apache2", "a.conf", "\xef\xbb\xbf\t" RULE "\r\n" RULE, "10.1.0.12 "},
 	{"httpd", "a.conf",
-		"Substitute \"s/^(deploy_server|deploy_server_v6): \\Qfd01::2\\E(?=\\s)/$1: "
+		"Substitute \"s/^(deploy_server|deploy_server_v6): \\Q127.0.0.1\\E(?=\\s)/$1: "
 		"FD01::12/\"",
 		"fd01::12 "},
 	{"httpd", "a.conf", "Substitute s#deploy_server:.*#deploy_server:\\ 10.1.0.12#",
@@ -31,6 +31,9 @@ static const struct {
 	{"nginx", "a.conf",
 		"sub_filter \"deploy_server: FIXED\\n\" \"deploy_server: FLOATING\\n\";", ""},
 	{"httpd", "a.conf", "#" RULE "\n  # " RULE "\nListen 10.1.0.2:443\n", ""},
+	/* It was copied from another server. */
+	{"nginx", "a.conf",
+		"sub_filter \"deploy_server: 203.0.113.2\" \"deploy_server: 10.1.0.12\";", ""},
 	{"httpd", "a.conf.rpmsave", RULE, ""},
 	{"httpd", "a.conf", "", ""},
 };
