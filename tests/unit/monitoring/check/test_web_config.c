@@ -24,9 +24,9 @@ static const struct {
 	{"httpd", "a.conf", "Substitute s#deploy_server:.*#deploy_server:\\ 10.1.0.12#",
 		"10.1.0.12 "},
 	{"nginx", "a.conf",
-		"sub_filter \"deploy_server: 10.1.0.2\\n\" \"deploy_server: 10.1.0.12\\n\"; # not "
+		"sub_filter \"deploy_server: 127.0.0.1\\n\" \"deploy_server: 10.1.0.12\\n\"; # not "
 		"10.9.9.9\n"
-		"sub_filter \"deploy_server: 10.2.0.2\\n\" \"deploy_server: 10.2.0.12\\n\";\n",
+		"sub_filter \"deploy_server: 127.0.0.1\\n\" \"deploy_server: 10.2.0.12\\n\";\n",
 		"10.1.0.12 10.2.0.12 "},
 	{"nginx", "a.conf",
 		"sub_filter \"deploy_server: FIXED\\n\" \"deploy_server: FLOATING\\n\";", ""},
