@@ -12,8 +12,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "channel/channel.h"
 #include "cluster/cluster.h"
 #include "command/commands.h"
+#include "conf/conf.h"
 #include "copy/replica.h"
 #include "members/deletion_notes.h"
 #include "members/leaving.h"
@@ -34,6 +36,8 @@
 #define RESIGN_LIMIT (5 * USEC_PER_SEC)
 /* for a leader to look at etcd, and to tell the others */
 #define COPY_LIMIT (10 * USEC_PER_SEC)
+/* For the lease of a stopped agent to end. With COPY_LIMIT it stays below the client's timeout. */
+#define LEASE_LIMIT (15 * USEC_PER_SEC)
 
 static void gencert_on_made(int rc, const char *why, void *arg)
 {
@@ -163,6 +167,8 @@ struct deletion {
 	struct deletion_notes *notes;
 	struct registry_job *job;
 	json *warnings;
+	struct channel *probing; /* NULL: the member's agent is not being probed */
+	struct command *cmd;
 	char keeper[NAME_MAX_LEN + 1]; /* see leaving_check_deletion() */
 };
 
@@ -170,6 +176,8 @@ static void deletion_done(void *work)
 {
 	struct deletion *d = work;
 
+	if (d->probing)
+		channel_probe_cancel(d->probing, d);
 	registry_cancel(d->job);
 	deletion_notes_free(d->notes);
 	json_free(d->warnings);
@@ -253,6 +261,62 @@ static void delete_go(struct command *cmd)
 	command_wait(cmd, delete_ready, COPY_LIMIT);
 }
 
+static bool delete_is_active(const struct command *cmd)
+{
+	const struct member *member = cmd->env->parts->member;
+	const struct roster_member *m = roster_find(member_roster(member), cmd->name);
+
+	return m && m->is_active && member_quorum(member);
+}
+
+static void delete_end_lease_wait(struct deletion *d)
+{
+	if (d->probing)
+		channel_probe_cancel(TAKE(d->probing), d);
+	command_waited(d->cmd);
+	delete_go(d->cmd);
+}
+
+static void delete_on_probed(int rc, const char *why UNUSED, const json *hello UNUSED, void *arg)
+{
+	struct deletion *d = arg;
+
+	d->probing = NULL;
+	/* An agent that answers renews its lease. That of release 0.1.0 answers that it has no channel. */
+	if (rc == 0 || rc == -EPROTONOSUPPORT)
+		delete_end_lease_wait(d);
+}
+
+static void delete_lease_ready(struct command *cmd, bool late)
+{
+	CLEANUP(freep) char *text = NULL;
+
+	if (!delete_is_active(cmd)) {
+		delete_end_lease_wait(cmd->work);
+	} else if (late) {
+		text = xasprintf(
+			"%s is still active: its agent does not answer, but its lease has yet "
+			"to end. If the agent is stopped, repeat this command %lld s after that",
+			cmd->name, (long long)(cmd->env->rt->conf->member.ttl / USEC_PER_SEC));
+		command_fail(cmd, text);
+	}
+}
+
+/* An agent that has just been stopped counts as active until its lease ends. */
+static void delete_await_lease(struct command *cmd)
+{
+	struct channel *channel = cmd->env->parts->channel;
+	struct deletion *d = cmd->work;
+
+	if (!delete_is_active(cmd) || text_eq(cmd->name, cmd->env->rt->identity->name) ||
+		channel_probe(channel, cmd->name, delete_on_probed, d, NULL) < 0) {
+		delete_go(cmd);
+		return;
+	}
+	d->probing = channel;
+	command_wait(cmd, delete_lease_ready, LEASE_LIMIT);
+}
+
 void command_delete(struct command *cmd, const json *message)
 {
 	struct deletion *d;
@@ -261,7 +325,8 @@ void command_delete(struct command *cmd, const json *message)
 		return;
 	d = command_work(cmd, sizeof(*d), deletion_done);
 	d->warnings = json_new_array();
-	command_when_registered(cmd, delete_go);
+	d->cmd = cmd;
+	command_when_registered(cmd, delete_await_lease);
 }
 
 /* ---- resign ---- */

@@ -26,14 +26,22 @@ def test_an_active_member_is_not_deleted_nor_an_unknown_one(trio):
     assert page.err == "nosuch is not a recognized collective member\n"
 
 
+@pytest.mark.takes(18)
+def test_a_deletion_says_that_a_long_lease_has_yet_to_end(world):
+    mgt1, mgt2 = world.collective(2, ttl=120)
+    mgt2.term()
+    page = mgt1.collective("delete", "mgt2")
+    assert page.rc == 1 and page.err.startswith("mgt2 is still active: its agent does not answer, but its lease"), page
+    assert "120 s" in page.err and "stop the" not in page.err
+
+
 @pytest.mark.usefixtures("short_leases")
 @pytest.mark.smoke
 def test_an_offline_member_is_deleted_and_out_for_good(world):
     mgt1, mgt2 = world.collective(2)
     mgt2.kill()
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], 12, "mgt2 to be offline")
     page = mgt1.collective("delete", "mgt2")
-    assert (page.rc, page.out) == (0, "Successfully deleted mgt2\n")
+    assert (page.rc, page.out) == (0, "Successfully deleted mgt2\n"), "it waits for the lease"
     assert "run collective rekey" in page.err, "and when that is due"
     since = world.etcd.revision()
     wait_until(lambda: mgt1.raw_show()["offline"] == [], 10, "mgt1 to see itself alone")
