@@ -12,7 +12,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/progress.h"
 #include "cli/status/status_screen.h"
 #include "findings/findings.h"
 #include "wire/envelope.h"
@@ -20,6 +22,9 @@
 /* The agent answers from memory. */
 #define STATUS_TIMEOUT (5 * USEC_PER_SEC)
 #define WAIT_TIMEOUT   (300 * USEC_PER_SEC)
+/* At a terminal, --wait says what is missing after this time, and then no more often than this. */
+#define EXPLAIN_AFTER (3 * USEC_PER_SEC)
+#define EXPLAIN_AGAIN (10 * USEC_PER_SEC)
 /* A finding in memory may outlast its cause by a period of its poll, so one of this many requests is fresh in any case. */
 #define FRESH_EVERY 5
 /* What the note on cached data takes on a screen of 80 columns. */
@@ -170,11 +175,45 @@ static int status_get(struct call *call, bool fresh, json **answer, struct err *
 		"collective show", answer, err);
 }
 
+/* What --wait has last said at a terminal. */
+struct explanation {
+	usec_t due;
+	char *text;
+};
+
+static void explanation_done(struct explanation *e)
+{
+	free(e->text);
+}
+
+/* error: why there is no answer; NULL: there is one. */
+static void status_explain(
+	struct call *call, struct explanation *e, const json *answer, const char *error)
+{
+	CLEANUP(freep) char *text = NULL;
+	size_t len;
+	FILE *out;
+
+	if (!progress_enabled() || client_now() < e->due || !(out = open_memstream(&text, &len)))
+		return;
+	if (error)
+		output_line(out, "    %s", error);
+	else
+		status_missing(out, answer, call_option(call, "ignore"));
+	if (fclose(out) != 0 || text_eq(text, e->text))
+		return;
+	fprintf(call->err, "Waiting for the collective:\n%s", text);
+	e->due = client_now() + EXPLAIN_AGAIN;
+	free(e->text);
+	e->text = TAKE(text);
+}
+
 /* Asks until nothing is missing or the deadline has passed. Only a fresh answer ends the wait; the cheap ones in between show
  * when to ask for the next. *ret: the last answer. */
 static int status_wait(struct call *call, usec_t deadline, json **ret, struct err *err)
 {
 	const char *ignored = call_option(call, "ignore");
+	CLEANUP(explanation_done) struct explanation said = {.due = client_now() + EXPLAIN_AFTER};
 	bool fresh = true;
 
 	for (unsigned asked = 1;; asked++) {
@@ -186,6 +225,8 @@ static int status_wait(struct call *call, usec_t deadline, json **ret, struct er
 
 		if (!again && (fresh || rc < 0))
 			return rc;
+		if (again)
+			status_explain(call, &said, *ret, rc < 0 ? err->text : NULL);
 		fresh = !again || asked % FRESH_EVERY == 0;
 	}
 }
