@@ -76,7 +76,8 @@ def relayed_offer(site, node, server):
 
 def named_at(node, address, key):
     """What the server at that address tells the node."""
-    answer = node.shell(f'curl -gfsS -H "CONFLUENT_NODENAME: {node.name}" https://{address}/confluent-api/self/deploycfg2 '
+    answer = node.shell(f'curl -gfsS https://{address}/confluent-api/self/deploycfg2 '
+                        f'-H "CONFLUENT_NODENAME: {node.name}" '
                         '-H "CONFLUENT_APIKEY: $(cat /etc/confluent/confluent.apikey)"')
     return dict(line.partition(": ")[::2] for line in answer.splitlines())[key]
 
@@ -206,7 +207,8 @@ def test_the_recipe_is_removed_from_a_site_in_use(site):
         assert old.configured("deploy_server") == mgt2.address and mgt2.address in old.shell("cat /etc/yum.repos.d/*")
         begin(by_dhcp, mgt2)
         for server in site.servers.values():
-            server.type(for_server(server, f"systemctl disable --now keepalived && rm {rule.split('>')[1]} && {reload}"))
+            server.type("systemctl disable --now keepalived")
+            server.type(for_server(server, f"rm {rule.split('>')[1]} && {reload}"))
         by_dhcp.finish()
     assert_installed(mgt1, [by_dhcp])
     repeat(mgt1, "collective check")

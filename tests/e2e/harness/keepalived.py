@@ -13,7 +13,8 @@ def mount_configuration(agent, *addresses, script="/bin/true", named=""):
     named: the address that the web server gives to nodes."""
     folder = pathlib.Path(tempfile.mkdtemp(dir=agent.home))
     folder.chmod(0o755)
-    for name, text in {"keepalived/keepalived.conf": "\n".join([f"script {script}", "virtual_ipaddress {", *addresses, "}"]),
+    configuration = [f"script {script}", "virtual_ipaddress {", *addresses, "}"]
+    for name, text in {"keepalived/keepalived.conf": "\n".join(configuration),
                        "httpd/conf.d/floating.conf": f'Substitute "s/^deploy_server: .*/deploy_server: {named}/"',
                        "systemd/system/multi-user.target.wants/keepalived.service": ""}.items():
         (folder / name).parent.mkdir(parents=True)

@@ -110,7 +110,8 @@ class Deployer(Plugged):
     def initialize(self):
         self.shell("for n in 1 2 3 4 5 6; do echo 10.1.0.10$n n$n; done >>/etc/hosts; mkdir -p /etc/ssh\n"
                    "mkdir -p /etc/keepalived /etc/httpd/conf.d\n"
-                   "for d in share/collective libexec/keepalived; do [ -e /usr/$d ] || ln -s /usr/local/$d /usr/$d; done\n"
+                   "for d in share/collective libexec/keepalived; do\n"
+                   "[ -e /usr/$d ] || ln -s /usr/local/$d /usr/$d; done\n"
                    "ssh-keygen -q -t ed25519 -N '' -f ~root/.ssh/id_ed25519")
         self.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
 

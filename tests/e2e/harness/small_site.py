@@ -33,7 +33,8 @@ http {{
     access_log off;
     include /etc/nginx/conf.d/*.conf;
     server {{
-        listen 443 ssl; listen [::]:443 ssl; ssl_certificate /etc/ssl/server.pem; ssl_certificate_key /etc/ssl/server.key;
+        listen 443 ssl; listen [::]:443 ssl;
+        server_name server; ssl_certificate /etc/ssl/server.pem; ssl_certificate_key /etc/ssl/server.key;
         location /confluent-public/ {{ alias {FILES}/public/; }}
         location /confluent-api/ {{
             proxy_pass http://127.0.0.1:4005/;
@@ -44,7 +45,11 @@ http {{
     }}
 }}
 """
-NGINX_UNIT = "[Service]\nExecStart=/usr/sbin/nginx -g 'daemon off;'\nExecReload=kill -HUP $MAINPID\nStateDirectory=nginx\n"
+NGINX_UNIT = """[Service]
+ExecStart=/usr/sbin/nginx -g 'daemon off;'
+ExecReload=kill -HUP $MAINPID
+StateDirectory=nginx
+"""
 
 
 class Head(Deployer):
@@ -111,7 +116,8 @@ class SmallSite(Cluster):
         self.serial.address = f"{FILE_SERVER}:{self.serial.port}"
         self.router = self.box("router", ROUTER)
         ip(self.switch, "link add name far up type bridge",
-           f"link add uplink up master far type veth peer name far netns /proc/{os.getpid()}/fd/{self.router.namespace}")
+           f"link add uplink up master far type veth peer name far "
+           f"netns /proc/{os.getpid()}/fd/{self.router.namespace}")
         ip(self.router, f"address add {RELAY}/24 dev far", "link set far up")
         subprocess.run([*self.router.enter, "sysctl", "-qw", "net.ipv4.ip_forward=1"], check=True)
         passwd = pathlib.Path(self.folder, "passwd")

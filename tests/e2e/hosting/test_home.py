@@ -70,7 +70,7 @@ def give_back(site, servers, late):
     site.settled(servers)
     for server in servers:
         wait_until(lambda s=server: f'"{s.host.ip}"' in announced(site, s), RETURN, "the home to be announced")
-        wait_until(lambda s=server: os.path.exists(f"{s.home}/members/{servers[-1].title}.sock"), 60, "the member's socket")
+        wait_until(lambda s=server: os.path.exists(f"{s.home}/members/{servers[-1].title}.sock"), 60, "its socket")
         assert server.collective("on", servers[-1].title, "true").rc == 0
     answer = servers[-1].collective("status", "--wait", timeout=180)
     assert answer.rc == 0, answer
