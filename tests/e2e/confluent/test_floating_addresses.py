@@ -245,7 +245,9 @@ def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
 
     mgt2.type("systemctl stop confluent")
     wait_until(lambda: not mgt2.holds(mgt2.address), DEADLINE, "the address to move", every=0.1)
-    mgt2.type("systemctl start confluent")
+    # Unlike NFS, sshfs fails a waiting request when the next holder of the address resets its connection. systemd then
+    # starts confluent again.
+    mgt2.type("systemctl start --no-block confluent")
     repeat(mgt2, "/usr/share/collective/serves-nodes && [ ! -e /run/collective-only-address ] && nodepower compute")
     holds_for(lambda: mgt2.holds(mgt2.address), 5, "the address stays", every=0.5)
 

@@ -1,6 +1,6 @@
 """A Cluster (real_nodes.py) whose BMCs, file server and router are in the nodes' subnet, as most small sites have them.
 
-The kernel need not have NFS, so the share is sshfs without SSH. Like a hard mount, it waits while its server is out of
+The kernel need not have NFS, so the share is sshfs without SSH. It waits while its server is out of
 reach. mgt3 runs nginx."""
 
 import os
