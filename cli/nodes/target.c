@@ -89,7 +89,7 @@ static int read_target(struct call *call, const char *word, char **ret, struct e
 
 int target_read(struct call *call, struct err *err)
 {
-	const char *line = getenv(TYPED_LINE);
+	const char *program = call->verb->program ? call->verb->name : "collective";
 	const char *word = call->args[0];
 	struct stat unused;
 	int rc;
@@ -100,12 +100,9 @@ int target_read(struct call *call, struct err *err)
 			call->args[0] = call->target;
 		return rc;
 	}
-	err_clear(err);
-	if (line && lstat(word, &unused) == 0 &&
-		typed_replaced(
-			line, call->verb->program ? call->verb->name : "collective", word, err))
-		return -EINVAL;
-	return 0;
+	if (lstat(word, &unused) < 0)
+		return 0;
+	return typed_check(getenv(TYPED_LINE), getenv(TYPED_COMMAND), program, word, err);
 }
 
 /* ---- groups ---- */

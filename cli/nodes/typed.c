@@ -7,6 +7,8 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -100,41 +102,103 @@ static bool is_program(const char *word, const char *program)
 	return text_eq(slash ? slash + 1 : word, program);
 }
 
-bool typed_replaced(const char *line, const char *program, const char *argument, struct err *err)
+/* What a line shows about the origin of an argument. */
+struct origin {
+	bool runs;		       /* the line runs the program */
+	char glob[TEXT_PRINTABLE_MAX]; /* a pattern among the program's words that matches it */
+	char variable
+		[TEXT_PRINTABLE_MAX]; /* the first of the program's words with an unquoted variable */
+	bool explained; /* the program's words or the list of a loop can yield it without a pattern */
+	bool named;	/* any command of the line has it as a word */
+};
+
+/* True if the word is the argument itself, or an exported variable with that value. */
+static bool word_names(const struct word *word, const char *argument)
 {
-	char shown[TEXT_PRINTABLE_MAX], file[TEXT_PRINTABLE_MAX];
-	bool ours = false, redirects = false, explained = false, found = false;
+	const char *value = word->pattern[0] == '$' ? getenv(word->pattern + 1) : NULL;
+
+	if (value)
+		return text_eq(value, argument);
+	return !word->glob && !word->variable && fnmatch(word->pattern, argument, 0) == 0;
+}
+
+/* Takes note of a word that follows the name of the program. */
+static void origin_add(struct origin *origin, const struct word *word, const char *argument)
+{
+	if (word->glob && !word->variable) {
+		if (fnmatch(word->pattern, argument, 0) == 0)
+			text_printable(word->at, word->len, origin->glob);
+	} else if ((word->quoted && !word->variable) || word_names(word, argument)) {
+		origin->explained = true;
+	} else if (word->variable && !*origin->variable) {
+		text_printable(word->at, word->len, origin->variable);
+	}
+}
+
+static void origin_find(
+	const char *line, const char *program, const char *argument, struct origin *ret)
+{
+	bool ours = false, redirects = false, loop = false;
+	const char *at = line;
 	struct word word;
 
-	text_printable(argument, strlen(argument), file);
-	while (!found && *line) {
-		if (!typed_take_word(&line, &word)) {
-			if (!strchr(" \t", *line)) {
-				redirects = strchr("<>", *line) || (redirects && *line == '&');
+	*ret = (struct origin){false};
+	while (*at) {
+		if (!typed_take_word(&at, &word)) {
+			if (!strchr(" \t", *at)) {
+				redirects = strchr("<>", *at) || (redirects && *at == '&');
 				ours &= redirects;
+				loop &= *at == '(';
 			}
-			line++;
-		} else if (redirects) {
+			at++;
+			continue;
+		}
+		if (redirects) {
 			redirects = false;
-		} else if (!ours) {
-			ours = is_program(word.pattern, program);
-		} else if (word.glob && !word.variable) {
-			found = fnmatch(word.pattern, argument, 0) == 0;
-			text_printable(word.at, word.len, shown);
-		} else if (word.variable && !*err->text) {
-			text_printable(word.at, word.len, shown);
-			err_set(err, -EINVAL,
-				"%s is a file here, so the shell may have expanded %s: write "
-				"\"%s\" in double quotes",
-				file, shown, shown);
+		} else if (ours) {
+			origin_add(ret, &word, argument);
 		} else {
-			explained |= word.quoted || fnmatch(word.pattern, argument, 0) == 0;
+			ours = is_program(word.pattern, program);
+			ret->runs |= ours;
+			loop |= text_eq(word.pattern, "for") || text_eq(word.pattern, "foreach");
+		}
+		/* Confluent splits the line only at blanks, so it does not find the name in "a=(n3)". */
+		if (word_names(&word, argument)) {
+			ret->named |= loop || word.at == line || strchr(" \t\n", word.at[-1]);
+			ret->explained |= loop;
 		}
 		free(word.pattern);
 	}
-	if (found)
-		err_set(err, -EINVAL,
+}
+
+int typed_check(const char *line, const char *command, const char *program, const char *argument,
+	struct err *err)
+{
+	struct origin in_line, in_command;
+	char file[TEXT_PRINTABLE_MAX];
+	const char *glob;
+
+	line = line ? line : "";
+	command = command ? command : "";
+	origin_find(*line ? line : command, program, argument, &in_line);
+	origin_find(command, program, argument, &in_command);
+	text_printable(argument, strlen(argument), file);
+
+	glob = *in_command.glob ? in_command.glob : in_line.glob;
+	if (*glob)
+		return err_set(err, -EINVAL,
 			"%s is a file here, so the shell expanded %s: write '%s' in quotes", file,
-			shown, shown);
-	return found || (*err->text && !explained);
+			glob, glob);
+	if (in_command.runs && !in_line.named)
+		return err_set(err, -EINVAL,
+			"%s is a file here and is not in the last line of the shell's history, so "
+			"the "
+			"shell may have expanded a pattern: run the command in another folder",
+			file);
+	if (*in_line.variable && !in_line.explained)
+		return err_set(err, -EINVAL,
+			"%s is a file here, so the shell may have expanded %s: write \"%s\" in "
+			"double quotes",
+			file, in_line.variable, in_line.variable);
+	return 0;
 }

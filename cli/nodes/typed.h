@@ -2,22 +2,24 @@
  * Detects noderanges that the shell has replaced by the name of a file.
  *
  * If there is a file dn2, the shell replaces dn[22-23] without quotes by dn2, and the command would change another
- * node. The shell's profile (etc/profile) puts the typed line into an environment variable. If a word of that line
- * is a pattern that matches the argument, the shell has replaced it. Without the variable, or if the line does not
- * name the program, nothing is detected.
+ * node. The aliases of the shell's profile (etc/profile) put what was typed into two environment variables. The
+ * argument is refused if it comes from a pattern there, or may come from an unquoted variable. At a prompt it is also
+ * refused if the line does not have it, as confluent's programs do: the pattern may be hidden in a function.
  */
 #ifndef CLI_TYPED_H
 #define CLI_TYPED_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
-/* The variable with the typed line. Upstream's profile sets it, too, and upstream's programs read it. */
+/* The last line of the shell's history. Upstream's programs read it, too. Upstream's profile exports it, so a script
+ * may inherit a line that has nothing to do with its commands. */
 #define TYPED_LINE "CURRENT_CMDLINE"
+/* The command that the shell runs, before its expansion. Only a command at a prompt has it. */
+#define TYPED_COMMAND "COLLECTIVE_TYPED"
 
-/* argument: the name of an existing file. True: the shell has replaced a word after the program's name by it; err
- * says which word, and how to quote it. */
-bool typed_replaced(const char *line, const char *program, const char *argument, struct err *err);
+/* Returns -EINVAL if the shell may have replaced a pattern by argument, which is the name of an existing file. line
+ * and command are the values of the two variables, or NULL. */
+int typed_check(const char *line, const char *command, const char *program, const char *argument,
+	struct err *err) MUST_CHECK;
 
 #endif

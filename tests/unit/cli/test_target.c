@@ -68,16 +68,56 @@ static const struct {
 	{"noderemove dn2 $options", NULL},
 	{"noderemove 'dn2", NULL},
 	{"", NULL},
+	{"for i in dn1 dn2; do noderemove $i; done", NULL},
+	{"ls dn2; noderemove $i", "may have expanded $i"},
 };
 
 START_TEST(a_noderange_that_the_shell_has_replaced_is_detected)
 {
 	struct err err = {""};
-	bool replaced = typed_replaced(lines[_i].line, "noderemove", "dn2", &err);
+	bool replaced = typed_check(lines[_i].line, NULL, "noderemove", "dn2", &err) < 0;
 
 	ck_assert_msg(replaced == (lines[_i].told != NULL), "%s: %s", lines[_i].line, err.text);
 	if (replaced)
 		ck_assert_msg(strstr(err.text, lines[_i].told) != NULL, "%s", err.text);
+}
+END_TEST
+
+/* The same at a prompt, where the shell also passes the command that it runs. */
+static const struct {
+	const char *line, *command;
+	const char *error; /* NULL: the argument is accepted */
+} prompts[] = {
+	{"  7  noderemove dn2", "noderemove dn2", NULL},
+	{"  7  retire", "noderemove dn[22-23]", "shell expanded dn[22-23]"},
+	{"  7  nodelist dn2", "noderemove dn[22-23]", "shell expanded dn[22-23]"},
+	{"  7  retire", "noderemove", "in another folder"},
+	{"  7  ls", "noderemove dn2", "in another folder"},
+	{"  7  retire dn2", "noderemove $1", NULL},
+	{"  7  retire dn22", "noderemove $1", "in another folder"},
+	{"  7  retire dn[22-23]", "noderemove \"$1\"", "in another folder"},
+	{"  7  a=(dn2); retire", "noderemove $a", "in another folder"},
+	{"  7  for i in dn1 dn2; do noderemove $i; done", "noderemove $i", NULL},
+	{"  7  for i in d*; do noderemove \"$i\"; done", "noderemove \"$i\"", "in another folder"},
+	{"  7  noderemove $EXPORTED", "noderemove $EXPORTED", NULL},
+	{"  7  noderemove \"$other\"", "noderemove \"$other\"", "in another folder"},
+	{"noderemove $i ; foreach i (dn2 dn3)", "noderemove", NULL},
+	{"", "noderemove dn2", NULL},
+	{"", "noderemove $i", "in another folder"},
+	{"  7  collective on mgt2 ./script", "collective on mgt2 ./script", NULL},
+};
+
+START_TEST(at_a_prompt_the_line_must_have_the_argument)
+{
+	const char *error = prompts[_i].error;
+	struct err err = {""};
+	int rc;
+
+	ck_assert_int_eq(setenv("EXPORTED", "dn2", 1), 0);
+	rc = typed_check(prompts[_i].line, prompts[_i].command, "noderemove", "dn2", &err);
+	ck_assert_msg(rc == (error ? -EINVAL : 0), "%s: %s", prompts[_i].line, err.text);
+	if (error)
+		ck_assert_msg(strstr(err.text, error) != NULL, "%s", err.text);
 }
 END_TEST
 
@@ -134,6 +174,7 @@ static Suite *suite(void)
 	tcase_add_test(t, an_abbreviated_option_must_be_unambiguous);
 	tcase_add_loop_test(
 		t, a_noderange_that_the_shell_has_replaced_is_detected, 0, ARRAY_SIZE(lines));
+	tcase_add_loop_test(t, at_a_prompt_the_line_must_have_the_argument, 0, ARRAY_SIZE(prompts));
 	tcase_add_loop_test(
 		t, another_server_is_not_mistaken_for_this_one, 0, ARRAY_SIZE(commands));
 	tcase_add_loop_test(t, a_server_knows_its_own_name, 0, 2);
