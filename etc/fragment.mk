@@ -13,6 +13,7 @@ $(ETC_MADE): %: %.in Makefile
 		-e 's,@pkgdatadir[@],$(pkgdatadir),g' \
 		-e 's,@keepaliveddir[@],$(keepaliveddir),g' \
 		-e 's,@NODE_COMMANDS[@],$(NODE_COMMANDS),g' \
+		-e 's,@mandir[@],$(mandir),g' \
 		-e 's,@bindir[@],$(bindir),g' \
 		-e 's,@sbindir[@],$(sbindir),g' $< > $@
 
@@ -29,6 +30,7 @@ dist_floating_DATA = etc/keepalived/floating/apache.conf etc/keepalived/floating
 # This file and the link serves-nodes are for sites with the recipe of release 0.7.0.
 pkgdata_DATA = etc/keepalived/keepalived.conf
 pkgdata_SCRIPTS = etc/profile/typed
+TYPED_COMMANDS = collective $(NODE_COMMANDS) man
 # They take no options.
 AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = $(dist_hooks_SCRIPTS) $(dist_pkgdata_SCRIPTS) $(pkgdata_SCRIPTS) \
 	$(dist_keepalived_SCRIPTS)
@@ -59,7 +61,7 @@ install-data-hook:
 	rm -f '$(DESTDIR)$(pkgdatadir)/serves-nodes'
 	$(LN_S) '$(keepaliveddir)/collective-only-address' '$(DESTDIR)$(pkgdatadir)/serves-nodes'
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/typed.d'
-	cd '$(DESTDIR)$(pkgdatadir)/typed.d' && for name in $(NODE_COMMANDS); do \
+	cd '$(DESTDIR)$(pkgdatadir)/typed.d' && for name in $(TYPED_COMMANDS); do \
 		rm -f $$name && $(LN_S) ../typed $$name || exit 1; \
 	done
 	cd '$(DESTDIR)$(bashcompletiondir)' && for name in $(NODE_COMMANDS); do \
@@ -83,7 +85,7 @@ uninstall-local: etc/collective.conf
 		echo 'first give confluent its own place back: make install, collective hardware disable' >&2; exit 1; \
 	fi
 	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective' '$(DESTDIR)$(firewallddir)/collective.xml'
-	rm -f $(NODE_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%') '$(DESTDIR)$(pkgdatadir)/serves-nodes'
+	rm -f $(TYPED_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%') '$(DESTDIR)$(pkgdatadir)/serves-nodes'
 	rm -f '$(DESTDIR)$(sysusersdir)/collective.conf' '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	if cmp -s etc/collective.conf '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; then \
 		rm -f '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; \
