@@ -79,20 +79,18 @@ int snapshot_find(struct call *call, const char *name, char **ret_file, char **r
 char *snapshot_newest_before(struct call *call, const char *field, int64_t limit)
 {
 	CLEANUP(json_freep) json *frame = NULL;
-	const json *row, *newest = NULL;
+	const json *row;
 	struct err err;
 
 	if (command_answer(
 		    call, snapshot_request(call, true), CLIENT_ANSWER_TIMEOUT, &frame, &err) < 0)
 		return NULL;
 	json_foreach (row, json_at(frame, "end/snapshots")) {
-		if (!json_first(json_at(row, "servers")) || !json_at(row, field) ||
-			answer_count(row, field) >= limit)
-			continue;
-		if (!newest || answer_count(row, "at") > answer_count(newest, "at"))
-			newest = row;
+		if (json_first(json_at(row, "servers")) && !json_at(row, "foreign") &&
+			json_at(row, field) && answer_count(row, field) < limit)
+			return xstrdup(answer_text(row, "name"));
 	}
-	return newest ? xstrdup(answer_text(newest, "name")) : NULL;
+	return NULL;
 }
 
 /* ---- the list ---- */
@@ -122,6 +120,8 @@ static void snapshot_print_row(FILE *out, const json *row, int width)
 			separator = ", ";
 		}
 	}
+	if (json_at(row, "foreign"))
+		fputs(" (of another collective)", out);
 	fputc('\n', out);
 }
 

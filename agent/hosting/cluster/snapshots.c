@@ -34,8 +34,7 @@
 /* A snapshot that only one server has is of no use once that server is gone. */
 #define ALONE_MAX (600 * USEC_PER_SEC)
 /* A change of the collective key takes several steps. */
-#define KEY_SETTLED   (10 * USEC_PER_SEC)
-#define CLOCKS_DIFFER (3600 * USEC_PER_SEC)
+#define KEY_SETTLED (10 * USEC_PER_SEC)
 
 struct snapshots {
 	const struct runtime *rt;
@@ -117,7 +116,7 @@ static bool snapshots_due(const struct snapshots *s)
 {
 	usec_t age = snapshots_age(s);
 
-	if (!*s->last.name || age >= SNAPSHOTS_PERIOD || age < -CLOCKS_DIFFER)
+	if (!*s->last.name || age >= SNAPSHOTS_PERIOD || age < -SNAPSHOT_CLOCKS_DIFFER)
 		return true;
 	/* no member can read the records of an earlier one any more */
 	if (s->last.revision < s->key_rev && loop_now(s->rt->loop) - s->key_seen > KEY_SETTLED)

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/clock.h"
@@ -41,6 +42,7 @@ struct step {
 	struct arrival *arrival;
 	char *data; /* a piece, or the digest */
 	size_t len;
+	json *removed; /* the names of the snapshots that the limit has removed */
 };
 
 struct snapshot_writer {
@@ -91,26 +93,28 @@ static int arrival_check_space(const struct arrival *a, struct err *err)
 		(unsigned long long)(a->size >> 20), a->folder, (unsigned long long)(left >> 20));
 }
 
-static void arrival_limit_folder(const struct arrival *a)
+static void arrival_limit_folder(const struct arrival *a, usec_t now, json *removed)
 {
 	struct statvfs fs;
 
 	if (fstatvfs(a->dir, &fs) == 0 && fs.f_blocks)
-		snapshot_list_limit(
-			a->dir, a->name, (uint64_t)fs.f_blocks * fs.f_frsize / DISK_SHARE);
+		snapshot_list_limit(a->dir, a->name,
+			(uint64_t)fs.f_blocks * fs.f_frsize / DISK_SHARE, now, removed);
 }
 
 static int arrival_begin(void *data, struct err *err)
 {
 	const struct step *step = data;
 	struct arrival *a = step->arrival;
+	const usec_t now = clock_wall();
 	struct stat st;
 	int rc = arrival_open_folder(a, err);
 
 	if (rc < 0)
 		return rc;
+	snapshot_list_set_back(a->dir, now);
 	/* Earlier releases had no limit, and may have filled the disk. */
-	arrival_limit_folder(a);
+	arrival_limit_folder(a, now, step->removed);
 	rc = arrival_check_space(a, err);
 	if (rc < 0)
 		return rc;
@@ -136,11 +140,22 @@ static int arrival_write(void *data, struct err *err)
 	return 0;
 }
 
+/* Makes the new file the one with the latest time in its folder, whatever the clock did before. */
+static void arrival_date(const struct arrival *a, usec_t now)
+{
+	const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
+		{.tv_sec = now / USEC_PER_SEC, .tv_nsec = now % USEC_PER_SEC * 1000}};
+
+	snapshot_list_set_back(a->dir, now);
+	futimens(a->fd, times);
+}
+
 static int arrival_end(void *data, struct err *err)
 {
 	const struct step *step = data;
 	struct arrival *a = step->arrival;
 	char found[KDF_SHA256_LEN + 1];
+	usec_t now;
 
 	digest_end(a->digest, found);
 	if (a->at != a->size && !a->estimate)
@@ -151,10 +166,12 @@ static int arrival_end(void *data, struct err *err)
 	/* A snapshot that comes from etcd must be intact before it displaces an older one. */
 	if (!step->data && snapshot_verify(a->fd, NULL, NULL, err) < 0)
 		return -EBADMSG;
+	now = clock_wall();
+	arrival_date(a, now);
 	if (fsync(a->fd) < 0 || renameat(a->dir, a->temp, a->dir, a->name) < 0 || fsync(a->dir) < 0)
 		return err_errno(err, -errno, "cannot write a snapshot to %s", a->folder);
-	snapshot_list_prune(a->dir, a->name, clock_wall());
-	arrival_limit_folder(a);
+	snapshot_list_prune(a->dir, a->name, now);
+	arrival_limit_folder(a, now, step->removed);
 	return 0;
 }
 
@@ -185,10 +202,19 @@ static void arrival_free(void *data)
 
 /* ---- on the loop ---- */
 
-static void step_free(void *data)
+/* The thread must not log, and `done` is not called once the writer was freed. So removals are logged here. */
+static void step_end(void *data)
 {
 	struct step *step = data;
+	const json *name;
 
+	json_foreach (name, step->removed) {
+		log_info("etcd",
+			"the snapshot %s was deleted early, because the snapshots took more than a "
+			"tenth of their disk",
+			json_text(name));
+	}
+	json_free(step->removed);
 	free(step->data);
 	free(step);
 }
@@ -201,7 +227,8 @@ static void snapshot_writer_submit(struct snapshot_writer *writer, worker_run_fn
 	step->arrival = writer->arrival;
 	step->data = len ? xmemdup(data, len) : NULL;
 	step->len = len;
-	writer->job = worker_submit(writer->worker, run, step, step_free, done, writer);
+	step->removed = json_new_array();
+	writer->job = worker_submit(writer->worker, run, step, step_end, done, writer);
 }
 
 static void snapshot_writer_on_written(int rc, const char *why, void *arg)

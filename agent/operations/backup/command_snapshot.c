@@ -69,6 +69,7 @@ struct replica_file {
 	char *name;
 	const char *member;
 	bool damaged;
+	bool foreign;		     /* it is of another collective */
 	int64_t size, nodes;	     /* -1: not known */
 	struct snapshot_name parsed; /* at -1: the name has no time */
 };
@@ -100,7 +101,7 @@ static void snapshot_survey_on_files(int rc, const char *why, const json *files,
 	struct fanout_question *q = arg;
 	struct snapshot_survey *s = q->arg;
 	struct err err = {""};
-	const char *name;
+	const char *own = s->cmd->env->rt->identity->bundle->id, *name;
 	const json *it;
 	int64_t size;
 
@@ -108,11 +109,14 @@ static void snapshot_survey_on_files(int rc, const char *why, const json *files,
 		err_set(&err, rc, "it does not answer (%s)", why);
 	fanout_end(q, rc, *err.text ? err.text : why);
 	json_foreach (it, files) {
+		const char *collective = json_text(json_at(it, "collective"));
+
 		if (json_str(it, "name", &name, NULL) < 0 || json_i64(it, "size", &size, NULL) < 0)
 			continue;
 		snapshot_survey_add(s, q->member, name, size);
 		(void)!json_i64(it, "nodes", &s->files[s->n_files - 1].nodes, NULL);
 		s->files[s->n_files - 1].damaged = json_at(it, "damaged") != NULL;
+		s->files[s->n_files - 1].foreign = collective && !text_eq(collective, own);
 	}
 }
 
@@ -195,15 +199,13 @@ static const char *snapshot_survey_answered(const struct snapshot_survey *s, siz
 
 /* ---- the answer ---- */
 
-static int replica_file_compare(const void *a, const void *b)
+static int replica_file_compare(const void *a, const void *b, void *now)
 {
 	const struct replica_file *x = a, *y = b;
-	int order = strcmp(x->name, y->name);
+	int order = snapshot_name_compare(&x->parsed, &y->parsed, *(const usec_t *)now);
 
-	if (x->parsed.at != y->parsed.at)
-		return x->parsed.at < y->parsed.at ? 1 : -1;
-	if (x->parsed.revision != y->parsed.revision)
-		return x->parsed.revision < y->parsed.revision ? 1 : -1;
+	if (order == 0)
+		order = strcmp(x->name, y->name);
 	return order ? order : strcmp(x->member, y->member);
 }
 
@@ -214,10 +216,12 @@ static void survey_write_one(json *row, const struct replica_file *files, size_t
 	const struct snapshot_name *parsed = &files->parsed;
 	json *servers, *truncated, *damaged;
 	int64_t size = 0, nodes = -1;
+	bool foreign = false;
 
 	for (size_t i = 0; i < n; i++) {
 		size = MAX(size, files[i].size);
 		nodes = MAX(nodes, files[i].nodes);
+		foreign |= files[i].foreign;
 	}
 	json_set_str(row, "name", files->name);
 	if (parsed->at >= 0) {
@@ -227,6 +231,8 @@ static void survey_write_one(json *row, const struct replica_file *files, size_t
 		json_set_i64(row, "revision", parsed->revision);
 	}
 	json_set_bool(row, "manual", parsed->manual);
+	if (foreign)
+		json_set_bool(row, "foreign", true);
 	json_set(row, "size", json_new_number((double)size));
 	if (nodes >= 0)
 		json_set(row, "nodes", json_new_number((double)nodes));
@@ -250,9 +256,10 @@ static void snapshot_survey_write(const struct snapshot_survey *s, json *answer)
 	json *list = json_set(answer, "snapshots", json_new_array());
 	json *unknown = json_set(answer, "unknown", json_new_array());
 	const struct fanout_question *q;
+	usec_t now = clock_wall();
 
 	if (s->n_files)
-		qsort(s->files, s->n_files, sizeof(*s->files), replica_file_compare);
+		qsort_r(s->files, s->n_files, sizeof(*s->files), replica_file_compare, &now);
 	for (size_t i = 0, end; i < s->n_files; i = end) {
 		for (end = i; end < s->n_files && text_eq(s->files[end].name, s->files[i].name);)
 			end++;

@@ -19,10 +19,8 @@
 #include "model/db.h"
 #include "model/keys.h"
 #include "peers/snapshot_list.h"
-#include "wire/json.h"
 
 #define COLLECTIVES_MAX 64
-#define RECORD_MAX	4096
 
 /* ---- the file ---- */
 
@@ -70,10 +68,8 @@ struct collectives {
 static void collectives_note(struct collectives *all, const struct etcd_kv *change, bool deleted)
 {
 	static const char end[] = "/" KEY_COLLECTIVE;
-	CLEANUP(json_freep) json *record = NULL;
 	size_t len = change->key_len, i = 0;
 	struct found one;
-	const char *id;
 
 	if (len < strlen(end) || len - strlen(KEY_COLLECTIVE) > BUNDLE_PREFIX_MAX ||
 		memcmp(change->key + len - strlen(end), end, strlen(end)) != 0)
@@ -84,11 +80,8 @@ static void collectives_note(struct collectives *all, const struct etcd_kv *chan
 		i++;
 	if (deleted && i < all->n)
 		all->at[i] = all->at[--all->n];
-	if (deleted || change->value_len > RECORD_MAX || i == COLLECTIVES_MAX ||
-		json_parse(change->value, change->value_len, &record, NULL) < 0 ||
-		json_str(record, "id", &id, NULL) < 0 || !bundle_id_valid(id))
+	if (deleted || i == COLLECTIVES_MAX || !snapshot_collective_id(change, one.id))
 		return;
-	snprintf(one.id, sizeof(one.id), "%s", id);
 	all->at[i] = one;
 	all->n = MAX(all->n, i + 1);
 }

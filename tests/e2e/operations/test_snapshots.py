@@ -184,6 +184,17 @@ def test_a_snapshot_of_another_collective(single, saved, world, tmp_path):
         assert content(other, tmp_path)[1] == ["hunter2\n", "grouped\n"]
 
 
+def test_the_list_marks_a_snapshot_of_another_collective(single, new_site):
+    other = new_site(confluent=None).agent("mgt1", name="mgt1")
+    other.run("nodedefine n1")
+    own, name = make(single), "mgt9@20260101-000000-r5"
+    shutil.copy(other.etcd_path("snapshots", make(other)), single.etcd_path("snapshots", name))
+    assert row_of(single, name)["foreign"] and "foreign" not in row_of(single, own)
+    lines = collective(single, "snapshot", "--list").out.splitlines()
+    assert [line.split()[0] for line in lines if line.endswith("mgt1 (of another collective)")] == [name]
+    os.remove(single.etcd_path("snapshots", name))
+
+
 def test_an_external_etcd_with_two_collectives(world, single, tmp_path):
     one, _ = world.found()
     two = world.agent("two", start=False, name="two")
