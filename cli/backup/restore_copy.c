@@ -70,7 +70,8 @@ static void copy_prune(const char *parent, const char *made, const char *source)
 {
 	CLEANUP(freep) struct dirent **entries = NULL;
 	CLEANUP(freep) char *needed = realpath(source, NULL);
-	int n = scandir(parent, &entries, copy_is_ours, alphasort), left = n;
+	int n = file_scan_dated(parent, "", copy_is_ours, time(NULL) * USEC_PER_SEC, &entries);
+	int left = n;
 
 	for (int i = 0; i < n; i++) {
 		CLEANUP(freep) char *path = file_join(parent, entries[i]->d_name);

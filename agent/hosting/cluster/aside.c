@@ -15,6 +15,11 @@
 #include "cluster/files.h"
 #include "io/worker.h"
 
+struct sweep {
+	usec_t named;
+	char folder[];
+};
+
 /* What follows "data-20261223-034512", see local_etcd_aside_name(); NULL: it has another beginning. */
 static const char *aside_after_stamp(const char *name)
 {
@@ -40,9 +45,11 @@ static int aside_select(const struct dirent *entry)
 
 static int aside_run(void *data, struct err *err)
 {
-	const char *folder = data;
+	const struct sweep *sweep = data;
+	const char *folder = sweep->folder;
 	struct dirent **found;
-	int n = scandir(folder, &found, aside_select, alphasort), rc = 0;
+	int n = file_scan_dated(folder, CLUSTER_DATA "-", aside_select, sweep->named, &found);
+	int rc = 0;
 
 	if (n < 0)
 		return err_errno(err, -errno, "cannot read %s", folder);
@@ -68,7 +75,11 @@ static void aside_on_done(int rc, const char *why, void *arg UNUSED)
 		log_warning("etcd", "archived etcd data is still on disk: %s", why);
 }
 
-void aside_sweep(struct worker *worker, const char *etcd_dir)
+void aside_sweep(struct worker *worker, const char *etcd_dir, usec_t named)
 {
-	(void)worker_submit(worker, aside_run, xstrdup(etcd_dir), free, aside_on_done, NULL);
+	struct sweep *sweep = xmalloc(sizeof(*sweep) + strlen(etcd_dir) + 1);
+
+	sweep->named = named;
+	memcpy(sweep->folder, etcd_dir, strlen(etcd_dir) + 1);
+	(void)worker_submit(worker, aside_run, sweep, free, aside_on_done, NULL);
 }

@@ -8,12 +8,15 @@
 #ifndef CLUSTER_ASIDE_H
 #define CLUSTER_ASIDE_H
 
+#include "base/usec.h"
+
 struct worker;
 
 #define ASIDE_KEPT    3
 #define ASIDE_ATTEMPT "-attempt"
 
-/* Removes older ones, in the background; worker: one for what takes longer than a small file. */
-void aside_sweep(struct worker *worker, const char *etcd_dir);
+/* Removes older ones, in the background; worker: one for what takes longer than a small file. named: the wall clock when the
+ * latest data got their name. Those stay, even if a wrong clock has given others a later one. */
+void aside_sweep(struct worker *worker, const char *etcd_dir, usec_t named);
 
 #endif

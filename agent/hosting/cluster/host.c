@@ -52,7 +52,8 @@ struct cluster_host {
 	usec_t failed_at;		    /* 0: it has succeeded */
 	usec_t quorum_at;		    /* this member last had quorum then, or was created */
 	bool had_quorum;
-	usec_t left_at; /* it heard of its deletion then; 0: it has not */
+	usec_t left_at;	    /* it heard of its deletion then; 0: it has not */
+	usec_t aside_named; /* the wall clock when the latest archived data got their name */
 	char trouble[ERR_TEXT_MAX];
 	struct err no_data; /* see cluster_host_lacks_data() */
 	/* cluster_host_open() */
@@ -84,7 +85,7 @@ static void cluster_host_on_set_aside(int rc, const char *why, void *arg)
 	struct cluster_host *h = arg;
 
 	if (rc == 0)
-		aside_sweep(h->config.rt->disk, h->config.rt->conf->paths.etcd_dir);
+		aside_sweep(h->config.rt->disk, h->config.rt->conf->paths.etcd_dir, h->aside_named);
 	cluster_host_on_done(rc, why, h);
 }
 
@@ -129,6 +130,7 @@ static void cluster_host_set_aside(struct cluster_host *h)
 	struct err err = {""};
 	int rc = local_etcd_set_aside(h->config.local, name, cluster_host_on_set_aside, h, &err);
 
+	h->aside_named = clock_wall();
 	if (rc < 0)
 		cluster_host_on_done(rc, err.text, h);
 }

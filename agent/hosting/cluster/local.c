@@ -308,9 +308,13 @@ static char *local_etcd_path(const struct local_etcd *l, const char *name)
 char *local_etcd_aside_name(void)
 {
 	static usec_t last;
+	const usec_t now = clock_wall();
 	char stamp[NUM_STAMP_MAX];
 
-	last = usec_max(clock_wall(), last + USEC_PER_SEC);
+	last = usec_max(now, last + USEC_PER_SEC);
+	/* A clock that was ahead must not date the later names, too. */
+	if (last > now + FILE_DATED_AHEAD / 2)
+		last = now;
 	num_format_stamp(last, stamp);
 	return xasprintf(CLUSTER_DATA "-%s", stamp);
 }

@@ -83,7 +83,7 @@ typedef void local_etcd_done_fn(int rc, const char *why, void *arg);
 int local_etcd_run(struct local_etcd *local, const struct local_etcd_setup *setup,
 	enum local_etcd_start start, usec_t timeout, local_etcd_done_fn *done, void *arg,
 	struct err *err) MUST_CHECK;
-/* "data-20261223-034512", new. Each name sorts after the last one, also within a second or after the clock was set back. */
+/* "data-20261223-034512", new. Two names of the same second differ, and the later one sorts after the other. */
 char *local_etcd_aside_name(void);
 /* Stops etcd, even if there are no data, and renames its data folder, so that nothing is lost. name NULL: the next one of
  * local_etcd_aside_name(). The marker is removed. See cluster/aside.h. */

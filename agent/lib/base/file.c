@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 
 #define FILE_CHUNK 65536
 
@@ -243,6 +244,31 @@ int file_check_secret(const char *path, struct err *err)
 			"%s can be read or written by others (mode %04o); run: chmod 600 %s", path,
 			(unsigned)(st.st_mode & 07777), path);
 	return 0;
+}
+
+static int dated_compare(const void *a, const void *b, void *latest)
+{
+	const char *x = (*(struct dirent *const *)a)->d_name;
+	const char *y = (*(struct dirent *const *)b)->d_name;
+	const bool x_ahead = strcmp(x, latest) > 0;
+	const bool y_ahead = strcmp(y, latest) > 0;
+
+	if (x_ahead != y_ahead)
+		return x_ahead ? -1 : 1;
+	return strcmp(x, y);
+}
+
+int file_scan_dated(const char *folder, const char *prefix, int (*select)(const struct dirent *),
+	usec_t now, struct dirent ***ret)
+{
+	char stamp[NUM_STAMP_MAX];
+	CLEANUP(freep)
+	char *latest = xasprintf("%s%s", prefix, num_format_stamp(now + FILE_DATED_AHEAD, stamp));
+	int n = scandir(folder, ret, select, NULL);
+
+	if (n > 0)
+		qsort_r(*ret, (size_t)n, sizeof(**ret), dated_compare, latest);
+	return n;
 }
 
 bool file_exists(const char *path)

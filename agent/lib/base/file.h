@@ -18,6 +18,12 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/usec.h"
+
+/* A name may be dated so much later than the clock says, and still counts as new. */
+#define FILE_DATED_AHEAD (60 * USEC_PER_SEC)
+
+struct dirent;
 
 /* For CLEANUP(); keeps errno. A negative descriptor is fine. */
 void closep(int *fd);
@@ -53,6 +59,10 @@ int file_make_folder(const char *path, mode_t mode, struct err *err) MUST_CHECK;
 /* -EACCES: other users than the owner may read or write the file, and the text names the remedy;
  * -ENOENT: there is no file. */
 int file_check_secret(const char *path, struct err *err) MUST_CHECK;
+/* As scandir(), for names that have a time of num_format_stamp() after `prefix`: the oldest come first. Names that are dated in
+ * the future count as the oldest. Whether their clock was wrong or this one is, they were made before what is made now. */
+int file_scan_dated(const char *folder, const char *prefix, int (*select)(const struct dirent *),
+	usec_t now, struct dirent ***ret);
 bool file_exists(const char *path);
 /* folder + "/" + name, new. */
 char *file_join(const char *folder, const char *name);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "model/keys.h"
 #include "record/etcd_records.h"
 #include "record/migration_record.h"
@@ -88,23 +89,24 @@ char *saved_cache_path(const char *folder, const struct store_mark *mark)
 		mark->revision);
 }
 
+static int saved_cache_select(const struct dirent *entry)
+{
+	return text_starts(entry->d_name, SAVED);
+}
+
 char *saved_cache_find(const char *folder, const char *except)
 {
-	DIR *dir = opendir(folder);
-	const struct dirent *entry;
+	CLEANUP(freep) struct dirent **found = NULL;
+	int n = file_scan_dated(folder, SAVED, saved_cache_select, clock_wall(), &found);
 	char *newest = NULL;
 
-	while (dir && (entry = readdir(dir))) {
-		CLEANUP(freep) char *path = file_join(folder, entry->d_name);
+	for (int i = n - 1; i >= 0; i--) {
+		CLEANUP(freep) char *path = file_join(folder, found[i]->d_name);
 
-		if (!text_starts(entry->d_name, SAVED) || text_eq(path, except) ||
-			(newest && strcmp(path, newest) < 0))
-			continue;
-		free(newest);
-		newest = TAKE(path);
+		if (!newest && !text_eq(path, except))
+			newest = TAKE(path);
+		free(found[i]);
 	}
-	if (dir)
-		closedir(dir);
 	return newest;
 }
 

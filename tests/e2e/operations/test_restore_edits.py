@@ -216,6 +216,10 @@ def test_the_copies_are_protected_bounded_and_no_obstacle(mgt1, tmp_path):
     assert not [path for path in parent.rglob("*") if path.stat().st_mode & 0o077 or path.name == "keys.json"]
     collective(mgt1, "restore", str(copies[1]), "--replace")
     assert copies[1].exists() and len(os.listdir(parent)) == 10
+    ahead = parent / "20990101-000000.000000"
+    copies[5].rename(ahead)
+    restore(11)
+    assert not ahead.exists() and copies[1].exists()
     shutil.rmtree(parent)
     parent.touch()
     error = restore(12).err

@@ -122,7 +122,7 @@ const struct supervisor_status *supervisor_status(const struct supervisor_client
 	return &process;
 }
 
-void aside_sweep(struct worker *worker UNUSED, const char *etcd_dir UNUSED)
+void aside_sweep(struct worker *worker UNUSED, const char *etcd_dir UNUSED, usec_t named UNUSED)
 {
 }
 

@@ -452,6 +452,8 @@ START_TEST(thousands_of_deleted_members_are_refused)
 }
 END_TEST
 
+#define NAMED (INT64_C(1767571200) * USEC_PER_SEC) /* 20260105-000000 */
+
 START_TEST(failed_attempts_push_out_no_data)
 {
 	static const struct {
@@ -465,7 +467,7 @@ START_TEST(failed_attempts_push_out_no_data)
 
 	for (size_t i = 0; i < ARRAY_SIZE(folders); i++)
 		make_data(folders[i].name);
-	aside_sweep(worker, conf->paths.etcd_dir);
+	aside_sweep(worker, conf->paths.etcd_dir, NAMED);
 	worker_complete_jobs(worker, 60 * USEC_PER_SEC);
 	for (size_t i = 0; i < ARRAY_SIZE(folders); i++)
 		ck_assert_int_eq(exists(conf->paths.etcd_dir, folders[i].name), folders[i].kept);
@@ -481,13 +483,27 @@ START_TEST(only_the_latest_data_are_kept)
 	make_data(CLUSTER_DATA);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		make_data(names[i]);
-	aside_sweep(worker, conf->paths.etcd_dir);
+	aside_sweep(worker, conf->paths.etcd_dir, NAMED);
 	worker_complete_jobs(worker, 60 * USEC_PER_SEC);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		ck_assert_int_eq(exists(conf->paths.etcd_dir, names[i]),
 			i + ASIDE_KEPT >= ARRAY_SIZE(names));
 	ck_assert(exists(conf->paths.etcd_dir, "data-mine/member/wal"));
 	ck_assert(exists(conf->paths.etcd_dir, "data/member/wal"));
+}
+END_TEST
+
+START_TEST(data_with_later_names_do_not_push_out_the_latest)
+{
+	static const char *const names[] = {"data-20420101-000000", "data-20420102-000000",
+		"data-20420103-000000", "data-20260105-000000"};
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		make_data(names[i]);
+	aside_sweep(worker, conf->paths.etcd_dir, NAMED);
+	worker_complete_jobs(worker, 60 * USEC_PER_SEC);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		ck_assert_int_eq(exists(conf->paths.etcd_dir, names[i]), i > 0);
 }
 END_TEST
 
@@ -523,6 +539,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_damaged_marker_is_ignored);
 	tcase_add_test(t, thousands_of_deleted_members_are_refused);
 	tcase_add_test(t, only_the_latest_data_are_kept);
+	tcase_add_test(t, data_with_later_names_do_not_push_out_the_latest);
 	tcase_add_test(t, failed_attempts_push_out_no_data);
 	tcase_add_test(t, a_certificate_of_a_wrong_clock_is_replaced);
 	suite_add_tcase(s, t);

@@ -318,6 +318,23 @@ START_TEST(a_saved_copy_is_removed_when_the_rescue_reports_its_revision)
 }
 END_TEST
 
+START_TEST(a_saved_copy_of_the_future_hides_no_later_one)
+{
+	CLEANUP(freep) char *ahead = file_join(copy, "saved-20990101-000000-r5");
+	CLEANUP(freep) char *later = file_join(copy, "saved-20200101-000000-r9");
+	CLEANUP(freep) char *first = NULL;
+	CLEANUP(freep) char *second = NULL;
+
+	ck_assert_int_eq(file_make_folder(copy, 0700, NULL), 0);
+	ck_assert_int_eq(file_replace_unsynced(ahead, "", 0, 0600, NULL), 0);
+	ck_assert_int_eq(file_replace_unsynced(later, "", 0, 0600, NULL), 0);
+	first = saved_cache_find(copy, NULL);
+	second = saved_cache_find(copy, later);
+	ck_assert_pstr_eq(first, later);
+	ck_assert_pstr_eq(second, ahead);
+}
+END_TEST
+
 START_TEST(a_saved_copy_outlasts_an_end_before_the_listing)
 {
 	restart_with_other_etcd(true);
@@ -351,6 +368,7 @@ void add_disk_tests(TCase *t)
 	tcase_add_loop_test(
 		t, a_copy_is_saved_unless_etcd_has_its_last_change, 0, 2 * ARRAY_SIZE(listings));
 	tcase_add_test(t, a_saved_copy_is_removed_when_the_rescue_reports_its_revision);
+	tcase_add_test(t, a_saved_copy_of_the_future_hides_no_later_one);
 	tcase_add_test(t, a_saved_copy_outlasts_an_end_before_the_listing);
 	tcase_add_test(t, a_copy_that_cant_be_saved_is_not_replaced);
 	tcase_add_test(t, another_collectives_copy_is_not_used);
