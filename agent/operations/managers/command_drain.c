@@ -70,6 +70,8 @@ struct drain {
 	struct jobs *jobs;
 	struct await await;
 	struct loop_timer *boots;
+	usec_t stop_at,
+		boots_end; /* the time of the stop, and the end of its BOOT_TIME on the loop's clock */
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
 	json *granted;		   /* the answer to a stop, while it is decided once more */
@@ -198,13 +200,19 @@ static bool drain_refuse_for_installers(struct drain *d)
 	return text != NULL;
 }
 
-static usec_t drain_boot_time_left(const struct drain *d)
+/* The wall clock is read once for each stop. A stop that is dated in the future would otherwise be awaited until that date. */
+static usec_t drain_boot_time_left(struct drain *d)
 {
 	const struct order *stop = orders_stop(d->cmd->env->parts->orders, d->cmd->name);
+	const usec_t now = loop_now(d->cmd->env->rt->loop);
 
 	if (d->force || !d->wait || !stop || !installing_may_begin(d->cmd, d->cmd->name))
 		return 0;
-	return usec_max(0, usec_min(stop->at + BOOT_TIME - clock_wall(), BOOT_TIME));
+	if (!d->boots_end || stop->at != d->stop_at) {
+		d->stop_at = stop->at;
+		d->boots_end = now + usec_min(stop->at + BOOT_TIME - clock_wall(), BOOT_TIME);
+	}
+	return usec_max(0, d->boots_end - now);
 }
 
 static void drain_decide_again(void *arg)

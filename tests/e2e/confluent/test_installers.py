@@ -69,6 +69,20 @@ def reasons(member, *words):
 
 
 @pytest.mark.stand_in
+@pytest.mark.takes(45)
+def test_a_stop_that_is_dated_in_the_future_waits_for_the_last_boots_only_once(site):
+    mgt1, key = site.agents[0], site.key("drains/mgt2")
+    arm(site, "a1", ALL)
+    assert mgt1.collective("drain", "mgt2", "--stop", "--no-wait").rc == 0
+    stop = json.loads(site.etcd.get(key).value)
+    site.etcd.put(key, json.dumps({**stop, "at": stop["at"] + 86400}))
+    mgt1.knows(site.etcd.get(key).mod_revision)
+    began = time.monotonic()
+    assert mgt1.collective("drain", "mgt2", "--stop", timeout=90).rc == 0
+    assert time.monotonic() - began >= 20
+
+
+@pytest.mark.stand_in
 @pytest.mark.essential
 @pytest.mark.takes(45)
 def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
