@@ -1,6 +1,7 @@
 """The change of the management network in docs/operation.md, typed on three servers with confluent."""
 
 import threading
+import time
 
 import pytest
 
@@ -25,12 +26,13 @@ class Operator(threading.Thread):
 
     def run(self):
         while not self.ended.wait(0.1):
+            began = time.monotonic()
             try:
                 frames = self.at.request("retrieve", "/noderange/n1-n3/power/state")
             except (AssertionError, OSError) as error:
                 frames = [error]
             if len(frames) != 3 or "error" in repr(frames).lower():
-                self.failures.append(frames)
+                self.failures.append((began, time.monotonic(), frames))
             self.rounds += 1
 
     def move_to(self, agent):
@@ -65,6 +67,7 @@ def test_power_commands_work_while_the_servers_move_to_another_network(new_site,
     finally:
         operator.ended.set()
         operator.join()
-    assert not operator.failures, operator.failures
+    assert not operator.failures, "\n".join(f"{frames}\n{site.dump(began - 1, ended + 1)}"
+                                            for began, ended, frames in operator.failures)
     assert site.wait_voters(3) and sorted(site.managers().values()) == ["mgt1", "mgt2", "mgt3"]
     agents[2].run("nodedefine after")
