@@ -18,7 +18,7 @@ struct session {
 	struct call *call;
 	bool json;	    /* --json */
 	bool with_revision; /* see client_set_with_revision() */
-	int64_t revision;   /* of the last change; 0: not known */
+	int64_t revision;   /* of the last change; 0: not known, or this user may not undo it */
 	struct client *client;
 	int status;
 	bool age_printed; /* a note that answers are old was printed */

@@ -78,7 +78,7 @@ static int nodes_on_report(const json *frame, void *arg)
 	session_warn(l->s, frame);
 	session_error(l->s, frame, "", false);
 	l->updated |= json_get(frame, "updated") != NULL;
-	if (json_get(frame, "revision"))
+	if (json_get(frame, "revision") && !json_get(frame, "undo_denied"))
 		l->s->revision = answer_count(frame, "revision");
 	if (!name)
 		return 0;

@@ -79,6 +79,8 @@ static void write_send_revision(
 		return;
 	frame = json_new_object();
 	json_set_i64(frame, "revision", outcome->revision);
+	if (api_request_peer(request->req)->access != API_FULL)
+		json_set_bool(frame, "undo_denied", true);
 	api_request_reply(request->req, frame);
 }
 

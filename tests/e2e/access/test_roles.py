@@ -24,6 +24,7 @@ from harness.findings import wait_finding, wait_no_finding
 from harness.following import DEADLINE, make_certificate
 from harness.hosting import External
 from harness.paths import TOP
+from harness.terminal import read_until
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
@@ -339,13 +340,14 @@ def test_an_operator_switches_the_nodes_of_all_members(site):
 
 
 def test_our_commands_work_with_a_role(site):
-    def run(user, *argv):
+    def run(user, *argv, stderr=subprocess.PIPE):
         # through its descriptor, because the folder of the build may be closed to others
         with open(COMMAND, "rb") as f:
             done = subprocess.run(argv, executable=f"/proc/self/fd/{f.fileno()}", pass_fds=[f.fileno()], text=True,
-                                  user=UIDS[user], group=GIDS["plain"], extra_groups=[], capture_output=True,
-                                  env=os.environ | {"CONFLUENT_HOST": site.agents[0].socket}, timeout=60, check=False)
-        return done.stdout + done.stderr
+                                  user=UIDS[user], group=GIDS["plain"], extra_groups=[], stdout=subprocess.PIPE,
+                                  stderr=stderr, env=os.environ | {"CONFLUENT_HOST": site.agents[0].socket},
+                                  timeout=60, check=False)
+        return done.stdout + (done.stderr or "")
     assert run("otto", "nodedefine", "v1") == "v1: created\n"
     assert run("otto", "nodeattrib", "v1", "location.u=3") == "v1: 3\n"
     assert run("mona", "nodeattrib", "v1", "location.u") == "v1: location.u: 3\n"
@@ -356,7 +358,12 @@ def test_our_commands_work_with_a_role(site):
     assert "only be used by root" in run("stranger", "collective", "show")
     assert "only be used by root" in run("ada", "collective", "drain", "mgt2")
     assert run("otto", "collective", "on", "mgt2", "printenv", "CONFLUENT_HOST") == through(site) + "\n"
-    assert run("otto", "noderemove", "v1") == "v1: deleted\n"
+    assert "only be used by root" in run("otto", "collective", "undo")
+    screen, terminal = os.openpty()
+    with open(screen, "rb", 0) as shown, open(terminal, "wb", 0) as stderr:
+        assert run("otto", "noderemove", "v1", stderr=stderr) == "v1: deleted\n"
+        stderr.write(b"end\n")
+        assert b"undo" not in read_until(shown.fileno(), b"end\r\n")
 
 
 def test_an_operator_gets_no_secret(site):
