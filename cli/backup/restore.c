@@ -168,10 +168,15 @@ static int restore_send_undoably(
 	if (folder)
 		undo = restore_copy_make(upload, folder, json_at(*ret_answer, "copy_nodes"));
 	/* A full disk must not prevent a repair, but whoever overwrites the whole site at a terminal gets the choice. */
-	if (undo)
+	if (undo) {
 		output_line(call->err, "To undo this restore: %s", undo);
-	else if (folder && terminal && !upload->only && !ask_continue(call, terminal))
+		if (!upload->only)
+			fputs("To undo it that way deletes and overwrites later changes, too: try "
+			      "--dry-run first\n",
+				call->err);
+	} else if (folder && terminal && !upload->only && !ask_continue(call, terminal)) {
 		return CLI_FAILED;
+	}
 	json_free(TAKE(*ret_answer));
 	status = restore_send(upload, source, name, ret_answer);
 	if (status == CLI_OK && undo)

@@ -89,7 +89,9 @@ static enum rules_verdict refuse_unarmed(const struct db *db, struct rules_resul
 {
 	CLEANUP(freep) char *sealed = value_of(db, ret->node, APIKEY_SEALED);
 
-	err_set(&ret->why, 0, "it is not armed: run nodedeploy, or set " APIKEY_ARMED "=once");
+	err_set(&ret->why, 0,
+		"it is not armed: set " APIKEY_ARMED
+		"=once, or reboot and deploy it with nodedeploy");
 	return *sealed && handshake_sealed(sealed, &ret->sealed) == 0 ? RULES_SEALED : RULES_REFUSE;
 }
 

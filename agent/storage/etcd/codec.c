@@ -39,7 +39,8 @@ static const struct {
 } meanings[] = {
 	{"database space exceeded", ANY_CODE, ETCD_ERROR_NOSPACE,
 		"etcd's database has reached its quota: compact it (collective etcdctl compact "
-		"REVISION), defragment each member (collective etcdctl defrag --cluster), then "
+		"REVISION, which ends undo up to there), defragment each member (collective "
+		"etcdctl defrag --cluster), then "
 		"collective etcdctl alarm disarm"},
 	{"required revision has been compacted", ANY_CODE, ETCD_ERROR_COMPACTED, NULL},
 	{"is a future revision", ANY_CODE, ETCD_ERROR_FUTURE_REVISION, NULL},

@@ -127,8 +127,9 @@ int etcd_usage_admit(struct etcd_usage *u, size_t bytes, struct err *err)
 		"attributes, or raise the quota",
 		u->space.quota >> 20,
 		u->compacts ? "try again in a minute, when it has been compacted"
-			    : "compact it (collective etcdctl compact REVISION, or etcd.compact = "
-			      "true)");
+			    : "compact it (collective etcdctl compact REVISION, which ends undo up "
+			      "to there, "
+			      "or etcd.compact = true)");
 }
 
 void etcd_usage_deleting(struct etcd_usage *u)

@@ -533,6 +533,23 @@ START_TEST(a_detail_stays_one_line_of_text)
 }
 END_TEST
 
+/* Remedies get pasted. Neither of these commands shows by its name what it destroys. */
+START_TEST(a_remedy_says_when_it_reboots_or_deletes)
+{
+	const struct finding_row *row = &finding_rows[_i];
+
+	if (strstr(row->remedy, "nodedeploy") && !strstr(row->remedy, "nodedeploy -c"))
+		ck_assert_msg(strstr(row->remedy, "reboot and install"), "%s", row->id);
+	if (strstr(row->remedy, "etcdctl del"))
+		ck_assert_msg(strstr(row->remedy, "delete the"), "%s", row->id);
+	/* The bare command has no room to say it. */
+	if (row->command)
+		ck_assert_msg(
+			!strstr(row->command, "nodedeploy") && !strstr(row->command, "etcdctl del"),
+			"%s", row->id);
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("findings");
@@ -564,6 +581,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, silencing_offline_members_does_not_hide_a_lost_voter);
 	tcase_add_test(t, only_ids_can_be_silenced);
 	tcase_add_test(t, a_detail_stays_one_line_of_text);
+	tcase_add_loop_test(t, a_remedy_says_when_it_reboots_or_deletes, 0, FINDING_ROWS);
 	suite_add_tcase(s, t);
 	return s;
 }
