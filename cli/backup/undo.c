@@ -130,9 +130,15 @@ static void undo_print_json(struct call *call, const json *result)
 
 static void undo_print_kept(FILE *out, const json *answer, bool preview)
 {
+	const json *lines = json_at(answer, "deploy");
+	const char *effect = "To boot or install the former profile at the next network boot: ";
+
+	/* The lines of an agent of 0.7.0 act at once. */
+	if (json_first(lines) && text_starts(json_text(json_first(lines)), "nodedeploy "))
+		effect = "To reboot these nodes now, and deploy the former profile: ";
 	output_print_lines(
 		out, preview ? "Would not undo " : "Not undone for ", json_at(answer, "kept"), "");
-	output_print_lines(out, "To deploy the former profile: ", json_at(answer, "deploy"), "");
+	output_print_lines(out, effect, lines, "");
 }
 
 static int undo_dry_run(struct call *call, const char *revision)

@@ -161,7 +161,7 @@ int undo_add(
 		secret_free(k->before);
 		k->before = TAKE(former);
 		k->unreadable = unreadable;
-		k->interrupted = k->revision != 0;
+		k->interrupted = k->revision != 0 && !undo->env.repeated;
 		k->created |= !k->revision && !before;
 	}
 	secret_free(k->after);
@@ -418,22 +418,30 @@ bool undo_next_kept(const struct undo *undo, size_t *at, undo_report_fn *fn, voi
 	return true;
 }
 
-static int object_compare_profiles(const void *a, const void *b)
+static int object_compare_deployments(const void *a, const void *b)
 {
 	const struct undo_object *const *x = a, *const *y = b;
+	const int order = strcmp((*x)->profile, (*y)->profile);
 
-	return strcmp((*x)->profile, (*y)->profile);
+	return order ? order : strcmp((*x)->armed, (*y)->armed);
 }
 
-/* Root pastes the line, and an operator may have chosen the profile. */
-static char *deployment_command(const char *const *names, size_t n, const char *profile)
+/*
+ * The nodes may be running, and their profile may be a diskless one whose files this member lacks. nodedeploy would reset or at
+ * least arm them, and needs these files, so the line only sets the former attributes.
+ */
+static char *deployment_command(const char *const *names, size_t n, const struct undo_object *first)
 {
 	static const char plain[] =
 		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-";
 	CLEANUP(freep) char *range = noderange_fold(names, n);
+	const char *profile = first->profile;
 
-	return xasprintf("nodedeploy '%s' -n %s", range,
-		profile[strspn(profile, plain)] || *profile == '-' ? "PROFILE" : profile);
+	/* Root pastes the line, and an operator may have chosen the profile. */
+	if (profile[strspn(profile, plain)])
+		profile = "PROFILE";
+	return xasprintf("nodeattrib '%s' " DEPLOYMENT_PENDING "=%s%s%s", range, profile,
+		*first->armed ? " " APIKEY_ARMED "=" : "", first->armed);
 }
 
 void undo_each_deployment(
@@ -447,13 +455,14 @@ void undo_each_deployment(
 		if (undo->objects[i].profile)
 			all[n++] = &undo->objects[i];
 	}
-	qsort(all, n, sizeof(*all), object_compare_profiles);
+	qsort(all, n, sizeof(*all), object_compare_deployments);
 	for (size_t first = 0, end; first < n; first = end) {
 		CLEANUP(freep) char *command = NULL;
 
-		for (end = first; end < n && text_eq(all[end]->profile, all[first]->profile); end++)
+		for (end = first;
+			end < n && object_compare_deployments(&all[end], &all[first]) == 0; end++)
 			names[end] = all[end]->renames ? all[end]->former : all[end]->name;
-		command = deployment_command(names + first, end - first, all[first]->profile);
+		command = deployment_command(names + first, end - first, all[first]);
 		fn(command, arg);
 	}
 }

@@ -7,7 +7,8 @@
  *     now is       the undo
  *     as before    has nothing to do, so it can be repeated
  *     as after     writes the value of before
- *     neither      keeps it, and names it. A node's groups are merged, and a manager that the leader has chosen counts as after
+ *     neither      keeps it, and names it. A node's groups are merged. A manager that the leader has chosen counts as after, and
+ *                  so does what an earlier run of this undo has written in place of an unsafe value
  *
  * Values are compared, not revisions, so that commands can be undone one after the other. Unlike a restore, which overwrites, the
  * plan decides anew for each unit: what somebody changes during the undo is kept, too.
@@ -38,9 +39,13 @@ struct undo_env {
 	char *(*unseal)(const char *key, const char *sealed, void *arg);
 	/* True: the transaction of this revision has moved nodes, as in a failover. */
 	bool (*moved)(int64_t revision, void *arg);
+	/* True: an earlier undo of these commands was writing at this revision. */
+	bool (*undone)(int64_t revision, void *arg);
 	bool (*is_diskless)(const char *profile, void *arg);
 	undo_report_fn *preview; /* as backup_options.preview */
 	void *arg;
+	/* The writes are those of several runs of one undo. If two runs wrote a key, the later one has only repeated the change. */
+	bool repeated;
 };
 
 enum undo_action { UNDO_NOTHING, UNDO_CREATE, UNDO_CHANGE, UNDO_DELETE, UNDO_ACTIONS };
@@ -69,7 +74,7 @@ bool undo_next_rename(
 size_t undo_count(const struct undo *undo, bool node, enum undo_action action);
 /* Reports what was not taken back of one object after the other; begin with *at = 0. False: there are no more. */
 bool undo_next_kept(const struct undo *undo, size_t *at, undo_report_fn *fn, void *arg);
-/* Reports a `nodedeploy` for each former profile that was not restored. */
+/* Reports a command line for each former profile that was not restored. It makes that pending again, and resets no node. */
 void undo_each_deployment(
 	const struct undo *undo, void (*fn)(const char *command, void *arg), void *arg);
 

@@ -47,6 +47,8 @@ static char *present_value(const struct deciding *d, const char *name)
 	return comparable_value(d, d->prefix, name, &value);
 }
 
+static bool is_safe_substitute(const char *name, const char *value);
+
 /* key: NULL if the command has not written the attribute. */
 static bool is_as_after(
 	const struct deciding *d, const char *name, const struct undo_key *key, const char *now)
@@ -62,6 +64,9 @@ static bool is_as_after(
 	/* The database trims some values, so the same write may look different there. */
 	if (key && revision == key->revision)
 		return true;
+	/* Others may have written while that undo ran, so the revision alone does not show whose value it is. */
+	if (now && is_safe_substitute(name, now))
+		return d->undo->env.undone(revision, d->undo->env.arg);
 	return text_eq(name, DB_MANAGER) && d->undo->env.moved(revision, d->undo->env.arg);
 }
 
@@ -269,6 +274,16 @@ static const struct guard {
 	{APIKEY_SEALED, sets_another, "would revive a former key", true},
 };
 
+/* True: an undo may write this value in place of a former one that is unsafe. It is an empty one, or a lock. */
+static bool is_safe_substitute(const char *name, const char *value)
+{
+	for (const struct guard *guard = guards; guard < guards + ARRAY_SIZE(guards); guard++) {
+		if (text_eq(guard->attribute, name))
+			return !*value || guard->is_unsafe(value, "");
+	}
+	return false;
+}
+
 static bool guard_refuses(
 	const struct deciding *d, const struct guard *guard, const char *now, const char *then)
 {
@@ -318,6 +333,8 @@ static void guard_node(struct deciding *d, const struct guard *guard)
 	overrides = guard->profile ? *unedited != '\0' : guard->is_unsafe(now, unedited);
 	if (overrides)
 		edit_add(d, name, own, guard->profile || undo_is_secret(name) ? "" : now);
+	if (text_eq(name, APIKEY_ARMED))
+		d->object->armed = text_eq(then, "continuous") ? "continuous" : "once";
 	if (guard->profile)
 		d->object->profile = TAKE(then);
 	if (!overrides || own) {
@@ -584,6 +601,7 @@ enum undo_action undo_decide(
 
 	d.exists = plan_find_object(db, object->node, object->name, &d.number);
 	object->renames = false;
+	object->armed = "";
 	free(TAKE(object->groups));
 	free(TAKE(object->profile));
 	plan_names_done(&object->kept);

@@ -34,8 +34,9 @@ struct undo_object {
 	/* The last decision. */
 	enum undo_action action;
 	bool renames;
-	char *groups;  /* that a node has afterwards; NULL: they do not change */
-	char *profile; /* that is not restored; NULL: none */
+	char *groups;	   /* that a node has afterwards; NULL: they do not change */
+	char *profile;	   /* that is not restored; NULL: none */
+	const char *armed; /* the value of deployment.apiarmed that is not restored; "": none */
 	struct plan_names kept;
 	bool begun; /* it takes several units, and one was applied */
 };

@@ -101,8 +101,7 @@ static bool undo_has_time(const struct command *cmd, usec_t began)
 /* "revision 812" or "revisions 812-950"; the caller frees it. */
 static char *undo_subject(const struct undoing *u)
 {
-	return u->choice.range ? xasprintf("revisions %s", u->choice.label)
-			       : xasprintf("revision %" PRId64, u->choice.first);
+	return xasprintf("revision%s %s", u->choice.range ? "s" : "", u->choice.label);
 }
 
 /* ---- the answer ---- */
@@ -276,6 +275,7 @@ static void undo_make_entry(struct command *cmd)
 	u->entry->undoes = u->choice.target->revision;
 	lists = u->entry->lists;
 	lists[HISTORY_WHAT] = xasprintf("undo of %s", subject);
+	u->entry->continues = undo_first_run(cmd->env->parts->history, u->entry);
 	if (u->choice.range) {
 		lists[HISTORY_NODES] = undo_fold(&u->nodes);
 		lists[HISTORY_GROUPS] = undo_fold(&u->groups);
@@ -337,6 +337,14 @@ static bool undo_on_moved(int64_t revision, void *arg)
 			return true;
 	}
 	return false;
+}
+
+static bool undo_on_undone(int64_t revision, void *arg)
+{
+	const struct command *cmd = arg;
+	const struct undoing *u = cmd->work;
+
+	return undo_was_running(&u->choice, cmd->env->parts->history, revision);
 }
 
 static bool undo_on_diskless(const char *profile, void *arg)
@@ -472,39 +480,57 @@ static void undo_on_keys(int rc, const char *why, void *arg)
 	u->keys = TAKE(u->loading->keys);
 	u->undo = undo_new(&(struct undo_env){.unseal = undo_on_open,
 		.moved = undo_on_moved,
+		.undone = undo_on_undone,
 		.is_diskless = undo_on_diskless,
 		.preview = undo_on_change,
-		.arg = cmd});
+		.arg = cmd,
+		.repeated = !u->choice.range && u->choice.target->continues});
 	undo_reader_start(u->reader, u->undo, undo_on_read, cmd);
 }
 
 /* ---- choosing ---- */
 
-static void undo_on_chosen(struct command *cmd)
+static void undo_load_keys(struct command *cmd)
 {
 	const struct runtime *rt = cmd->env->rt;
 	struct undoing *u = cmd->work;
 	struct keyset *keys = NULL;
 	struct err err = {""};
-	int rc = undo_choice_finish(&u->choice, cmd->env->parts->history, &err);
+	const int rc = keyset_of_bundle(rt->identity->bundle, &keys, &err);
 
-	if (rc == 0 && !u->choice.range)
-		rc = undo_reader_add(u->reader, u->choice.target, &err);
-	if (rc == 0)
-		rc = keyset_of_bundle(rt->identity->bundle, &keys, &err);
-	if (rc < 0) {
-		undo_refuse(cmd, rc, err.text);
+	if (command_refused(cmd, rc, err.text))
 		return;
-	}
 	u->loading = xcalloc(1, sizeof(*u->loading));
 	*u->loading = (struct loading){xstrdup(rt->conf->paths.config_dir), keys};
 	u->job =
 		worker_submit(rt->worker, loading_run, u->loading, loading_drop, undo_on_keys, cmd);
 }
 
+static void undo_search(struct command *cmd, int64_t first, int64_t last);
+
+static void undo_on_chosen(struct command *cmd)
+{
+	struct undoing *u = cmd->work;
+	struct err err = {""};
+	int rc = undo_choice_finish(&u->choice, cmd->env->parts->history, &err);
+
+	if (rc == 0 && !u->choice.range)
+		rc = undo_reader_add(u->reader, u->choice.target, &err);
+	if (rc < 0)
+		undo_refuse(cmd, rc, err.text);
+	else if (!u->choice.range && u->choice.target->continues)
+		undo_search(cmd, u->choice.target->continues, u->choice.target->revision);
+	else
+		undo_load_keys(cmd);
+}
+
+/* The first search finds the target. If that is a repeated undo, a second one finds its earlier runs. */
 static int undo_offer(struct undoing *u, struct history_entry *entry, struct err *err)
 {
-	return undo_choice_offer(&u->choice, entry) ? undo_reader_add(u->reader, entry, err) : 0;
+	const bool wanted = u->choice.target ? undo_is_earlier_run(entry, u->choice.target)
+					     : undo_choice_offer(&u->choice, entry);
+
+	return wanted ? undo_reader_add(u->reader, entry, err) : 0;
 }
 
 static void undo_on_archive(void *arg)
@@ -517,10 +543,40 @@ static void undo_on_archive(void *arg)
 
 	while (rc == 0 && (rc = history_archive_next(u->archive, &entry, &err)) == 1)
 		rc = undo_offer(u, entry, &err);
-	if (rc == 0 || (rc == -ESTALE && !u->choice.range && u->choice.n_entries))
+	if (rc == -ESTALE && !u->choice.target && !u->choice.range && u->choice.n_entries)
+		rc = 0;
+	if (rc == 0 && u->choice.target)
+		undo_load_keys(cmd);
+	else if (rc == 0)
 		undo_on_chosen(cmd);
 	else if (rc != -EAGAIN)
 		undo_fail_to_read(cmd, rc, err.text);
+}
+
+/* Offers the entries of the history, and then those of these revisions that were pruned from it. */
+static void undo_search(struct command *cmd, int64_t first, int64_t last)
+{
+	const struct member_parts *parts = cmd->env->parts;
+	const struct history_archive_config config = {.etcd = member_etcd(parts->member),
+		.prefix = member_prefix(parts->member),
+		.first = first,
+		.last = last,
+		.ready = undo_on_archive,
+		.arg = cmd};
+	struct undoing *u = cmd->work;
+	struct history_entry *entry;
+	struct err err = {""};
+	int rc = 0;
+
+	list_foreach (entry, history_list(parts->history), link) {
+		if (rc == 0)
+			rc = undo_offer(u, entry, &err);
+	}
+	if (command_refused(cmd, rc, err.text))
+		return;
+	history_archive_free(u->archive);
+	u->archive = history_archive_new(parts->history, &config);
+	undo_on_archive(cmd);
 }
 
 static int undo_choose_latest(struct command *cmd, struct err *err)
@@ -542,27 +598,15 @@ static int undo_choose_latest(struct command *cmd, struct err *err)
 
 static void undo_choose(struct command *cmd)
 {
-	const struct member_parts *parts = cmd->env->parts;
+	struct member *member = cmd->env->parts->member;
 	struct undoing *u = cmd->work;
-	struct history_entry *entry;
 	struct err err = {""};
-	int rc = u->label ? 0 : undo_choose_latest(cmd, &err);
-	const struct history_archive_config config = {.etcd = member_etcd(parts->member),
-		.prefix = member_prefix(parts->member),
-		.first = u->choice.first,
-		.last = u->choice.last,
-		.ready = undo_on_archive,
-		.arg = cmd};
+	const int rc = u->label ? 0 : undo_choose_latest(cmd, &err);
 
-	u->reader = undo_reader_new(config.etcd, config.prefix);
-	list_foreach (entry, history_list(parts->history), link) {
-		if (rc == 0)
-			rc = undo_offer(u, entry, &err);
-	}
 	if (command_refused(cmd, rc, err.text))
 		return;
-	u->archive = history_archive_new(parts->history, &config);
-	undo_on_archive(cmd);
+	u->reader = undo_reader_new(member_etcd(member), member_prefix(member));
+	undo_search(cmd, u->choice.first, u->choice.last);
 }
 
 /* ---- catching up ---- */

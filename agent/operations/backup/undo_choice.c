@@ -258,6 +258,50 @@ int undo_find_latest(const struct history *history, const struct undo_caller *ca
 		caller->user);
 }
 
+/* ---- the runs of one undo ---- */
+
+/* Undos of 812, 812.2 and 812-950 have the same `undoes`, and differ only in their text. */
+static bool is_same_undo(const struct history_entry *a, const struct history_entry *b)
+{
+	return a->undoes == b->undoes && a->revision > a->undoes &&
+	       text_eq(a->lists[HISTORY_WHAT], b->lists[HISTORY_WHAT]);
+}
+
+bool undo_is_earlier_run(const struct history_entry *entry, const struct history_entry *later)
+{
+	return later->continues && later->continues <= entry->revision &&
+	       entry->revision < later->revision && is_same_undo(entry, later);
+}
+
+int64_t undo_first_run(const struct history *history, const struct history_entry *undo)
+{
+	const struct history_entry *entry;
+	int64_t first = 0, last = 0;
+
+	list_foreach (entry, history_list(history), link) {
+		if (is_same_undo(entry, undo)) {
+			if (!first)
+				first = entry->continues ? entry->continues : entry->revision;
+			last = entry->revision;
+		} else if (entry->undoes == last) {
+			first = 0;
+		}
+	}
+	return first;
+}
+
+bool undo_was_running(const struct undo_choice *c, const struct history *history, int64_t revision)
+{
+	const struct history_entry *entry;
+
+	list_foreach (entry, history_list(history), link) {
+		if (c->first <= entry->undoes && entry->undoes <= c->last &&
+			entry->created <= revision && revision <= entry->revision)
+			return true;
+	}
+	return false;
+}
+
 /* ---- labels ---- */
 
 int undo_choice_parse(struct undo_choice *ret, const char *label, struct err *err)

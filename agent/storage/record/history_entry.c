@@ -159,6 +159,8 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 		json_set_i64(object, "fence", e->fence);
 	if (e->undoes)
 		json_set_i64(object, "undoes", e->undoes);
+	if (e->continues)
+		json_set_i64(object, "continues", e->continues);
 	if (e->kind == HISTORY_REMOVED) {
 		json_set_number(object, "nodes", e->nodes);
 		json_set_number(object, "requested", e->requested);
@@ -244,6 +246,7 @@ static const struct field entry_fields[] = {
 	FIELD(struct history_entry, fence, "fence", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, began, "began", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, undoes, "undoes", FIELD_COUNT64, FIELD_OPTIONAL),
+	FIELD(struct history_entry, continues, "continues", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, session, "session", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, planned, "planned", FIELD_BOOL, FIELD_OPTIONAL),
 	{NULL},

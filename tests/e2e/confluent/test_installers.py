@@ -152,7 +152,7 @@ def test_the_installers_of_a_lost_server_are_named_until_they_are_dealt_with(sit
         site.end_lease(server.agent)
         row = wait_finding(mgt1, "install_cut_off")
         assert row["text"] == "3 nodes have not finished installing since their server mgt3 was lost: a[1:3]"
-        assert row["remedy"] == "To install them again: nodedeploy -r -n 'a[1:3]'"
+        assert row["remedy"] == "To reboot and install them again: nodedeploy -r -n 'a[1:3]'"
         assert site.stored("a1", "deployment.apiarmed") == ""
 
         record = json.loads(site.etcd.get(site.key("installers/mgt3")).value)
@@ -204,7 +204,7 @@ def test_the_installers_of_a_restarted_confluent_are_named_until_they_report(pla
         record = json.loads(plain.etcd.get(plain.key("installers/mgt2")).value)
         record["nodes"]["a2"]["at"] -= 3600
         plain.etcd.put(plain.key("installers/mgt2"), json.dumps(record))
-    assert wait_finding(mgt1, "install_overdue")["remedy"].endswith("if it has failed: nodedeploy -r -n a2")
+    assert wait_finding(mgt1, "install_overdue")["remedy"].endswith("reboot and install it again: nodedeploy -r -n a2")
     wait_until(lambda: alive.step("staged", server), DEADLINE, "the report")
     wait_no_finding(mgt1, "install_interrupted")
 
@@ -240,5 +240,5 @@ def test_an_undo_gives_only_diskless_nodes_their_profile_back(site):
     site.run("nodedefine d1 deployment.pendingprofile=image")
     site.run("nodedefine d2 deployment.pendingprofile=clone")
     site.run("nodeattrib d1-d2 deployment.pendingprofile=tiny deployment.apiarmed=once")
-    assert "To deploy the former profile: nodedeploy 'd2' -n clone\n" in site.agents[0].collective("undo").err
+    assert "boot: nodeattrib 'd2' deployment.pendingprofile=clone\n" in site.agents[0].collective("undo").err
     assert [site.stored(node, "deployment.pendingprofile") for node in ("d1", "d2")] == ["image", ""]

@@ -182,6 +182,19 @@ def test_no_node_is_armed_or_unlocked_or_gets_a_former_key(site):
     assert "group rack1: deployment.apiarmed would arm" in undo(site, rc=PARTIAL).err
 
 
+def test_the_advice_of_a_member_without_profiles_resets_no_node(site):
+    site.run("nodeattrib n1-n2 deployment.pendingprofile=image")
+    before = keys(site)
+    for mistake in ("noderemove n1-n2", "nodeattrib n1-n2 deployment.pendingprofile=el9"):
+        site.run(mistake)
+        said = undo(site, rc=PARTIAL).err
+        assert undo(site, rc=PARTIAL).err == said
+        advice = said.split("at the next network boot: ")[1]
+        assert advice == "nodeattrib 'n[1:2]' deployment.pendingprofile=image\n"
+        site.run(advice.replace("'", ""))
+        assert keys(site) == before
+
+
 def test_only_a_token_that_is_not_empty_arms_through_a_group(site):
     for token, status in (("", 0), ("token", PARTIAL)):
         site.run(f"nodegroupattrib rack1 secret.selfapiarmtoken={token}")
@@ -233,7 +246,7 @@ def test_what_cannot_be_undone_says_what_to_do(site):
 
 
 @pytest.mark.takes(15)
-def test_an_interrupted_undo_is_completed_on_another_member(site):
+def test_an_interrupted_undo_is_completed_on_another_member_and_redone_as_one(site):
     site.run("nodedefine big[1:3000] groups=compute")
     before = keys(site)
     site.run("noderemove compute")
@@ -242,9 +255,12 @@ def test_an_interrupted_undo_is_completed_on_another_member(site):
     site.agents[0].kill()
     command.communicate(timeout=30)
     site.agents[0].start()
-    undo(site)
-    assert keys(site) == before
+    revision = revision_of(site, "removed", "--changes")
     site.settled(site.agents)
+    site.run("nodedefine between")
+    rest = json.loads(undo(site, revision, "--json").out)
+    assert int(rest["status"].split()[0]) < 3004 and before.items() < keys(site).items()
+    assert "3004 nodes are removed" in undo(site, rest["redo"]).out and site.run("nodelist") == "between\n"
 
 
 def test_secrets_outlast_a_rekey(new_site, each_etcd):

@@ -26,7 +26,7 @@
 static const struct row {
 	const char *before, *undone, *since;
 	const char *keys;   /* "KEY=VALUE" and "!KEY" with blanks between; NULL: all are as before */
-	const char *said;   /* a part of what is kept, or of a nodedeploy; NULL: nothing is said */
+	const char *said;   /* a part of what is kept, or of a command line; NULL: nothing is said */
 	const char *during; /* between the first unit and its commit */
 } rows[] = {
 	/* Nothing has happened since. */
@@ -53,6 +53,8 @@ static const struct row {
 	{"", "grename g2 g3", "gset g3 " U " 1", "groups/g2/" U "=1 !groups/g3/noderange"},
 	{"", "rename n1 m1", "define n1", "nodes/m1/groups=rack1", "its former name is in use"},
 	{"", "set n1 " U " 1", "remove n1", "!nodes/n1/groups", "removed or renamed since"},
+	{"set n1 secret.ipmikg lost", "set n1 secret.ipmikg new;set n1 " U " 1", "", "!nodes/n1/" U, "can't be decrypted"},
+	{"set n1 secret.ipmikg lost", "remove n1", "", "nodes/n1/groups=rack1 !nodes/n1/secret.ipmikg", "can't be decrypted"},
 
 	/* What others write during the undo is kept, too. */
 	{"", "define n6", "", "nodes/n6/" U "=1", "so it is not removed", "set n6 " U " 1"},
@@ -77,6 +79,7 @@ static const struct row {
 	/* The same through groups. */
 	{"gset rack1 " ARMED " continuous", "set n1 groups g2", "", "nodes/n1/groups=rack1 nodes/n1/" ARMED "=", "overridden"},
 	{"gset g2 " LOCK " locked", "set n1 groups g2", "", "nodes/n1/" LOCK "=locked", "lock=unlocked"},
+	{"gset rack1 " ARMED " once;set n1 " ARMED " once", "remove n1", "", "nodes/n1/" ARMED "=", "overridden"},
 	{"gset rack1 " ARMED " once", "gclear rack1 " ARMED, "", "!groups/rack1/" ARMED, "rack1: " ARMED " would arm"},
 	{"", "gset rack1 " LOCK " locked", "", "groups/rack1/" LOCK "=locked", "would unlock"},
 	{"set n1 groups rack1,g2;gset g2 " ARMED " once", "gset rack1 " ARMED, "", "groups/rack1/" ARMED "=", "would arm"},
@@ -88,11 +91,15 @@ static const struct row {
 	{"gset rack1 " PENDING " image", "set n1 " PENDING " el9"},
 	{"gset rack1 " PENDING " image", "gremove rack1"},
 	{"", "set n1 " PENDING " el9"},
-	{"set n1-n3 " PENDING " el8", "set n1-n3 " PENDING " el9", "", "nodes/n1/" PENDING "=", "nodedeploy 'n[1:3]' -n el8"},
-	{"set n1 " PENDING " el8", "remove n1", "", "!nodes/n1/" PENDING, "nodedeploy 'n1' -n el8"},
-	{"set n1 " PENDING " $(reboot)", "remove n1", "", "!nodes/n1/" PENDING, "nodedeploy 'n1' -n PROFILE"},
-	{"gset rack1 " PENDING " el8", "set n1 " PENDING " el9", "", "nodes/n1/" PENDING "=", "-n el8"},
-	{"gset rack1 " PENDING " el8;gset g2 " PENDING " el9", "set n1 groups g2", "", "nodes/n1/" PENDING "=", "-n el8"},
+	{"set n1-n3 " PENDING " el8", "set n1-n3 " PENDING " el9", "", "nodes/n1/" PENDING "=", "nodeattrib 'n[1:3]' " PENDING "=el8\n"},
+	{"set n1 " PENDING " el8", "remove n1", "", "!nodes/n1/" PENDING, "nodeattrib 'n1' " PENDING "=el8\n"},
+	{"set n1-n2 " PENDING " el8;set n2 " ARMED " once", "remove n1-n2", "", "!nodes/n2/" ARMED,
+		"nodeattrib 'n1' " PENDING "=el8\ndeploy: nodeattrib 'n2' " PENDING "=el8 " ARMED "=once\n"},
+	{"set n1 " PENDING " el8;set n1 " ARMED " continuous", "remove n1", "", "!nodes/n1/" ARMED, ARMED "=continuous\n"},
+	{"set n1 " PENDING " image", "set n1 " PENDING " el9", "report n1 " PENDING, "nodes/n1/" PENDING "=", "was changed since"},
+	{"set n1 " PENDING " $(reboot)", "remove n1", "", "!nodes/n1/" PENDING, PENDING "=PROFILE"},
+	{"gset rack1 " PENDING " el8", "set n1 " PENDING " el9", "", "nodes/n1/" PENDING "=", PENDING "=el8"},
+	{"gset rack1 " PENDING " el8;gset g2 " PENDING " el9", "set n1 groups g2", "", "nodes/n1/" PENDING "=", PENDING "=el8"},
 	{"gset rack1 " PENDING " el8", "gset rack1 " PENDING " el9", "", "groups/rack1/" PENDING "=", "el8 is the profile for"},
 
 	/* Ranges. */
@@ -112,6 +119,8 @@ static const struct row {
 static struct world world;
 static struct member member;
 static int64_t moved_at;
+static int64_t undone_after; /* later revisions are those of an undo */
+static const char *diskless;
 static struct buf said;
 
 static void set_up(void)
@@ -121,6 +130,8 @@ static void set_up(void)
 	furnish_nodes(&world, &member);
 	buf_init(&said, 4096);
 	moved_at = 0;
+	undone_after = INT64_MAX;
+	diskless = "image";
 }
 
 static void tear_down(void)
@@ -168,8 +179,8 @@ static const char *value_before(size_t event)
 	return NULL;
 }
 
-/* undo: gets the writes; may be NULL, and so may the script. */
-static void run(const char *script, struct undo *undo)
+/* undos: get the writes, and end with NULL. It may be NULL, and so may the script. */
+static void run(const char *script, struct undo *const *undos)
 {
 	CLEANUP(freep) char *copy = xstrdup_null(script);
 	char *rest = copy;
@@ -183,20 +194,25 @@ static void run(const char *script, struct undo *undo)
 		run_command(verb, object, name, value);
 		if (text_eq(verb, "move"))
 			moved_at = world.revision;
-		if (!undo || text_eq(verb, "move") || text_eq(verb, "report"))
+		if (!undos || text_eq(verb, "move") || text_eq(verb, "report"))
 			continue;
 		for (; i < world.n_events; i++) {
 			const struct event *e = &world.events[i];
 
-			ck_assert_int_eq(
-				undo_add(undo, e->key, value_before(i), e->value, e->revision), 0);
+			for (struct undo *const *undo = undos; *undo; undo++)
+				ck_assert_int_eq(undo_add(*undo, e->key, value_before(i), e->value,
+							 e->revision),
+					0);
 		}
 	}
 }
 
+/* The secret "lost" stands for one whose key this member lacks. */
 static char *on_unseal(const char *key UNUSED, const char *sealed, void *arg UNUSED)
 {
-	return xstrdup(strrchr(sealed, ':') + 1);
+	const char *clear = strrchr(sealed, ':') + 1;
+
+	return text_eq(clear, "lost") ? NULL : xstrdup(clear);
 }
 
 static bool on_moved(int64_t revision, void *arg UNUSED)
@@ -204,9 +220,14 @@ static bool on_moved(int64_t revision, void *arg UNUSED)
 	return revision == moved_at;
 }
 
+static bool on_undone(int64_t revision, void *arg UNUSED)
+{
+	return revision > undone_after;
+}
+
 static bool on_diskless(const char *profile, void *arg UNUSED)
 {
-	return text_eq(profile, "image");
+	return text_eq(profile, diskless);
 }
 
 static void on_report(const char *kind UNUSED, const char *name, const char *text, void *arg)
@@ -220,17 +241,30 @@ static void on_deployment(const char *command, void *arg)
 	on_report("", "deploy", command, arg);
 }
 
-static struct undo *checked(const char *undone, const char *since)
+static struct undo *new_undo(bool repeated)
 {
-	struct undo *undo = undo_new(&(struct undo_env){.unseal = on_unseal,
+	return undo_new(&(struct undo_env){.unseal = on_unseal,
 		.moved = on_moved,
+		.undone = on_undone,
 		.is_diskless = on_diskless,
-		.preview = on_report});
+		.preview = on_report,
+		.repeated = repeated});
+}
 
-	run(undone, undo);
-	run(since, NULL);
+static void check(struct undo *undo)
+{
 	while (undo_check(undo, member.db))
 		;
+}
+
+/* again: another undo of the same commands; may be NULL. */
+static struct undo *checked(const char *undone, const char *since, struct undo *again)
+{
+	struct undo *undo = new_undo(false);
+
+	run(undone, (struct undo *[]){undo, again, NULL});
+	run(since, NULL);
+	check(undo);
 	return undo;
 }
 
@@ -247,6 +281,7 @@ static void write_undo(struct undo *undo, const char *during)
 		ck_assert(!world_commit(&world, unit));
 		plan_retry(plan, unit, world.revision);
 	}
+	undone_after = MIN(undone_after, world.revision);
 	carry_out(&world, &member, plan);
 	for (size_t at = 0; undo_next_rename(undo, &at, &from, &to);)
 		run_command("grename", from, to, "");
@@ -267,16 +302,30 @@ static void expect_keys(const char *keys)
 	}
 }
 
+/* The second run changes nothing, and blames others only if the first one did. */
+static void expect_repeatable(struct undo *again, const char *after)
+{
+	const bool blamed = strstr(buf_cstr(&said), "since");
+	CLEANUP(freep) char *now = NULL;
+
+	check(again);
+	write_undo(again, NULL);
+	undo_free(again);
+	now = world_below(&world, "");
+	ck_assert_str_eq(now, after);
+	ck_assert_msg(blamed || !strstr(buf_cstr(&said), "since"), "%s", buf_cstr(&said));
+}
+
 START_TEST(each_rule_holds)
 {
 	const struct row *row = &rows[_i];
 	CLEANUP(freep) char *before = NULL;
 	CLEANUP(freep) char *after = NULL;
-	struct undo *undo;
+	struct undo *undo, *again = new_undo(false);
 
 	run(row->before, NULL);
 	before = world_below(&world, "");
-	undo = checked(row->undone, row->since);
+	undo = checked(row->undone, row->since, again);
 	ck_assert_int_eq(undo_tangled_at(undo), 0);
 	write_undo(undo, row->during);
 	undo_free(undo);
@@ -287,6 +336,77 @@ START_TEST(each_rule_holds)
 		ck_assert_str_eq(after, before);
 	ck_assert_msg(row->said ? strstr(buf_cstr(&said), row->said) != NULL : !said.len, "%s: %s",
 		row->undone, buf_cstr(&said));
+	expect_repeatable(again, after);
+}
+END_TEST
+
+START_TEST(a_member_with_the_files_completes_the_undo_of_one_without)
+{
+	struct undo *undo, *again = new_undo(false);
+
+	run("set n1 " PENDING " image", NULL);
+	diskless = NULL;
+	undo = checked("set n1 " PENDING " el9", NULL, again);
+	write_undo(undo, NULL);
+	expect_keys("nodes/n1/" PENDING "=");
+	diskless = "image";
+	check(again);
+	write_undo(again, NULL);
+	expect_keys("nodes/n1/" PENDING "=image");
+	undo_free(undo);
+	undo_free(again);
+}
+END_TEST
+
+START_TEST(what_others_write_while_an_undo_runs_is_not_its_own)
+{
+	struct undo *undo = new_undo(false);
+
+	run("set n1 " PENDING " image;set n1 " U " 1", NULL);
+	run("set n1 " PENDING " el9;set n1 " U " 2", (struct undo *[]){undo, NULL});
+	undone_after = world.revision;
+	run("set n1 " PENDING " el10;set n1 " U, NULL);
+	check(undo);
+	write_undo(undo, NULL);
+	expect_keys("nodes/n1/" PENDING "=el10 nodes/n1/" U "=");
+	undo_free(undo);
+}
+END_TEST
+
+START_TEST(a_node_that_two_runs_have_brought_back_is_removed_by_the_redo)
+{
+	struct undo *undo = new_undo(true);
+
+	run("define n6-n7", (struct undo *[]){undo, NULL});
+	run("remove n6", NULL);
+	run("define n6", (struct undo *[]){undo, NULL});
+	check(undo);
+	write_undo(undo, NULL);
+	expect_keys("!nodes/n6/groups !nodes/n7/groups");
+	ck_assert_str_eq(buf_cstr(&said), "");
+	undo_free(undo);
+}
+END_TEST
+
+/* The node has come back with its number, and was renamed. In the second case the commands have also defined its name anew. */
+START_TEST(no_number_is_given_twice)
+{
+	struct undo *undo = new_undo(false);
+	struct undo *first = checked("remove n1", NULL, undo);
+	CLEANUP(freep) char *before = NULL;
+	CLEANUP(freep) char *after = NULL;
+
+	write_undo(first, NULL);
+	run("rename n1 m1", NULL);
+	run(_i ? "define n1" : NULL, (struct undo *[]){undo, NULL});
+	before = world_below(&world, "");
+	check(undo);
+	write_undo(undo, NULL);
+	after = world_below(&world, "");
+	ck_assert_str_eq(after, before);
+	ck_assert_str_eq(buf_cstr(&said), "n1: another node has its id.index now\n");
+	undo_free(first);
+	undo_free(undo);
 }
 END_TEST
 
@@ -300,7 +420,7 @@ static const char *const tangles[] = {
 
 START_TEST(renames_that_reuse_a_name_are_noticed)
 {
-	struct undo *undo = checked(tangles[_i], NULL);
+	struct undo *undo = checked(tangles[_i], NULL, NULL);
 
 	ck_assert_int_eq(undo_tangled_at(undo), world.revision);
 	undo_free(undo);
@@ -315,6 +435,10 @@ static Suite *suite(void)
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_loop_test(t, each_rule_holds, 0, (int)ARRAY_SIZE(rows));
 	tcase_add_loop_test(t, renames_that_reuse_a_name_are_noticed, 0, (int)ARRAY_SIZE(tangles));
+	tcase_add_test(t, a_member_with_the_files_completes_the_undo_of_one_without);
+	tcase_add_test(t, what_others_write_while_an_undo_runs_is_not_its_own);
+	tcase_add_test(t, a_node_that_two_runs_have_brought_back_is_removed_by_the_redo);
+	tcase_add_loop_test(t, no_number_is_given_twice, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
 }

@@ -24,6 +24,8 @@ struct made {
 	int64_t session, undoes;
 	int hours; /* ago */
 	bool user; /* it has changed a user, not a node */
+	const char *what;
+	int64_t continues;
 };
 
 /* clang-format off */
@@ -89,6 +91,8 @@ static void add(struct history *history, const struct made *made)
 	entry->at = NOW - made->hours * HOUR;
 	entry->session = made->session;
 	entry->undoes = made->undoes;
+	entry->continues = made->continues;
+	entry->lists[HISTORY_WHAT] = xstrdup_null(made->what);
 	entry->lists[made->user ? HISTORY_USERS : HISTORY_NODES] = xstrdup("x");
 	kv.value = value = history_encode(entry);
 	kv.value_len = strlen(value);
@@ -146,6 +150,70 @@ START_TEST(a_loop_elsewhere_may_hide_the_command_of_the_caller)
 }
 END_TEST
 
+#define UNDO(revision, of, text) revision, EDIT, "root", "mgt1", .undoes = of, .what = text
+
+/* clang-format off */
+static const struct {
+	struct made entries[5];
+	const char *runs; /* that an undo of 10 at revision 20 continues */
+} repetitions[] = {
+	{{{10, EDIT, "root", "mgt1"}}, ""},
+	{{{UNDO(11, 10, "10")}, {12, EDIT, "bob", "mgt1"}, {UNDO(13, 10, "10")}}, "11 13 "},
+	{{{UNDO(11, 10, "10.2")}, {UNDO(12, 10, "10")}, {UNDO(13, 10, "10-11")}, {UNDO(14, 9, "9")}}, "12 "},
+	/* A redo ends them. */
+	{{{UNDO(11, 10, "10")}, {UNDO(12, 11, "11")}}, ""},
+	{{{UNDO(11, 10, "10")}, {UNDO(12, 11, "11")}, {UNDO(13, 10, "10")}}, "13 "},
+	/* A migration has copied this one, so it was about another command. */
+	{{{UNDO(5, 10, "10")}}, ""},
+};
+/* clang-format on */
+
+static const struct history_entry undo_of_10 = {
+	.revision = 20, .undoes = 10, .lists[HISTORY_WHAT] = (char[]){"10"}};
+
+START_TEST(a_repeated_undo_includes_its_earlier_runs)
+{
+	CLEANUP(buf_done) struct buf runs = BUF_INIT(100);
+	struct history *history = history_new();
+	struct history_entry undo = undo_of_10;
+	const struct history_entry *entry;
+
+	for (const struct made *made = repetitions[_i].entries; made->revision; made++)
+		add(history, made);
+	undo.continues = undo_first_run(history, &undo);
+	list_foreach (entry, history_list(history), link) {
+		if (undo_is_earlier_run(entry, &undo))
+			ck_assert_int_eq(buf_printf(&runs, "%d ", (int)entry->revision), 0);
+	}
+	ck_assert_str_eq(buf_cstr(&runs), repetitions[_i].runs);
+	history_free(history);
+}
+END_TEST
+
+START_TEST(a_first_run_that_was_pruned_is_known_from_the_second)
+{
+	struct history *history = history_new();
+
+	add(history, &(struct made){UNDO(13, 10, "10"), .continues = 11});
+	ck_assert_int_eq(undo_first_run(history, &undo_of_10), 11);
+	history_free(history);
+}
+END_TEST
+
+START_TEST(only_an_undo_of_the_chosen_commands_counts_as_running)
+{
+	const struct undo_choice choice = {.first = 9, .last = 10};
+	struct history *history = history_new();
+
+	add(history, &(struct made){UNDO(12, 8, "8")});
+	add(history, &(struct made){UNDO(14, 10, "10")});
+	add(history, &(struct made){UNDO(15, 11, "11")});
+	for (int64_t revision = 9; revision <= 16; revision++)
+		ck_assert_int_eq(undo_was_running(&choice, history, revision), revision == 14);
+	history_free(history);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("undo_choice");
@@ -153,6 +221,10 @@ static Suite *suite(void)
 
 	tcase_add_loop_test(t, each_argument_names_its_command, 0, (int)ARRAY_SIZE(rows));
 	tcase_add_loop_test(t, a_loop_elsewhere_may_hide_the_command_of_the_caller, 0, 2);
+	tcase_add_loop_test(
+		t, a_repeated_undo_includes_its_earlier_runs, 0, (int)ARRAY_SIZE(repetitions));
+	tcase_add_test(t, a_first_run_that_was_pruned_is_known_from_the_second);
+	tcase_add_test(t, only_an_undo_of_the_chosen_commands_counts_as_running);
 	suite_add_tcase(s, t);
 	return s;
 }
