@@ -170,7 +170,8 @@ static int restore_send_undoably(
 	/* A full disk must not prevent a repair, but whoever overwrites the whole site at a terminal gets the choice. */
 	if (undo) {
 		output_line(call->err, "To undo this restore: %s", undo);
-		if (!upload->only)
+		/* A script gets no further line. */
+		if (!upload->only && isatty(fileno(call->err)))
 			fputs("To undo it that way deletes and overwrites later changes, too: try "
 			      "--dry-run first\n",
 				call->err);

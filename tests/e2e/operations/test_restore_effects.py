@@ -79,7 +79,10 @@ def test_arming_is_confirmed_at_a_terminal(members, tmp_path, options):
         assert finish(pid, terminal, end) == (status, False)
         assert mgt1.run("nodeattrib everything deployment.pendingprofile").count("el9") == pending
     mgt1.run("nodeattrib n3 deployment.pendingprofile=")
-    assert finish(*at_terminal(mgt1, *args, "--yes"), b"restored 1 node") == (0, False)
+    pid, terminal = at_terminal(mgt1, *args, "--yes")
+    shown = read_until(terminal, b"restored 1 node")
+    assert (b"deletes and overwrites later changes" in shown) == ("--only" not in options)
+    assert finish(pid, terminal, b"")[0] == 0 and b"Continue" not in shown
 
 
 def test_a_used_token_arms_a_node_unless_that_is_locked(members, tmp_path):
