@@ -50,12 +50,17 @@ def test_power_commands_work_while_the_servers_move_to_another_network(new_site,
     add_network(agents, NEW + "/24")
     (lines,) = blocks("Change the management network")
     operator = Operator(agents[1])
+
+    def edit(agent):
+        agent.config["member"].update(address=NEW.format(agent.host.number))
+        # The restart would end a command that began before the drain, as the guide says.
+        operator.move_to(operator.at)
+
     operator.start()
     try:
         for agent, other in zip(agents, [*agents[1:], agents[0]]):
             operator.move_to(other)
-            room.type([line.replace("mgt1", agent.title) for line in lines],
-                      {EDIT: lambda a=agent: a.config["member"].update(address=NEW.format(a.host.number))})
+            room.type([line.replace("mgt1", agent.title) for line in lines], {EDIT: lambda a=agent: edit(a)})
         wait_until(lambda: "10.77." not in room.shell("collective status || :", "mgt1"), 60, "only new addresses")
         # The wire also leads to the BMCs, so the servers lose only each other there.
         site.wire.between(*[[agent.host for agent in agents]] * 2, down=True)
