@@ -81,10 +81,11 @@ static void room_ask(const struct cluster_room *room, struct room_query *query)
 {
 	const struct runtime *rt = room->rt;
 	const struct peers_state own = {.name = ""};
+	const struct sources_config disk = {
+		.worker = rt->disk, .etcd_dir = rt->conf->paths.etcd_dir};
 
 	if (text_eq(query->member, rt->identity->name))
-		query->job = sources_read(
-			rt->disk, rt->conf->paths.etcd_dir, &own, room_on_sources, query);
+		query->job = sources_read(&disk, &own, room_on_sources, query);
 	else
 		query->call = peers_ask_state(room->peers, query->member, room_on_state, query);
 }

@@ -11,4 +11,5 @@ agent_libagent_a_SOURCES += \
 	%D%/snapshot_list.c %D%/snapshot_list.h \
 	%D%/snapshot_reader.c \
 	%D%/snapshot_writer.c \
+	%D%/source_check.c %D%/source_check.h \
 	%D%/sources.c %D%/sources.h

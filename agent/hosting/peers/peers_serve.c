@@ -298,13 +298,15 @@ static int peers_serve_state(struct peers *peers, struct link_stream *stream, co
 	const struct peers_state state = peers_state_in_memory(peers);
 	struct peers_served *served = peers_served_new(peers, stream, member);
 	CLEANUP(freep) char *etcd_dir = xstrdup(peers->snapshots);
+	const struct sources_config disk = {.worker = peers->config.rt->disk,
+		.etcd_dir = dirname(etcd_dir),
+		.identity = peers->config.rt->identity};
 
 	served->disk_timeout = loop_timer_new(
 		peers->config.rt->loop, "state from the disk", peers_on_disk_busy, served);
 	loop_timer_after(served->disk_timeout, DISK_TIMEOUT);
 	link_stream_take(stream, &served_ops, served);
-	served->sources = sources_read(
-		peers->config.rt->disk, dirname(etcd_dir), &state, peers_on_sources, served);
+	served->sources = sources_read(&disk, &state, peers_on_sources, served);
 	return 0;
 }
 

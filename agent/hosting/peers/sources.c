@@ -14,13 +14,17 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/dbfile.h"
+#include "identity/identity.h"
 #include "io/worker.h"
 #include "peers/snapshot_list.h"
+#include "peers/source_check.h"
 
 #define ARCHIVED "data-"
 
 struct sources {
 	char *folder;
+	struct source_owner *owner; /* NULL: the files are left out */
+	bool check_all;
 	struct peers_state state;
 	struct source *at;
 	size_t n;
@@ -129,7 +133,14 @@ static bool source_is_former(
 				  present->revision && present->revision < info->revision);
 }
 
-/* A server that was installed anew knows no member of etcd: its latest file stands for the present cluster. */
+static int source_refusal(const struct sources *all, const struct source *one)
+{
+	struct source_facts facts;
+
+	return source_check_now(all->owner, all->folder, one->file, &facts, NULL);
+}
+
+/* A server that was installed anew knows no member of etcd: its latest usable file stands for the present cluster. */
 static void sources_rank(struct sources *all)
 {
 	struct peers_state *state = &all->state;
@@ -140,12 +151,19 @@ static void sources_rank(struct sources *all)
 	for (size_t i = 0; i < all->n; i++) {
 		struct source *one = &all->at[i];
 		const struct etcd_dbfile_info info = source_info(all, one->file);
+		bool is_newest = info.revision > MAX(state->revision, state->file_revision) &&
+				 !source_is_former(&info, &present);
 
-		if (!present.n_members && info.revision)
-			present = info;
 		one->revision = info.revision;
-		one->former = info.revision && source_is_former(&info, &present);
-		if (!one->former && one->revision > state->file_revision) {
+		if (!one->revision)
+			continue;
+		if (all->check_all || is_newest || !present.n_members)
+			one->refusal = source_refusal(all, one);
+		if (!present.n_members && !one->refusal)
+			present = info;
+		one->former = one->refusal == -EXDEV ||
+			      (present.n_members && source_is_former(&info, &present));
+		if (!one->former && !one->refusal && one->revision > state->file_revision) {
 			state->file_revision = one->revision;
 			memcpy(state->file, one->file, sizeof(state->file));
 		}
@@ -170,13 +188,15 @@ static int sources_run(void *data, struct err *err UNUSED)
 {
 	struct sources *all = data;
 
-	sources_add_folder(all, "snapshots");
-	sources_add_folder(all, "");
+	all->state.revision = all->state.stale ? 0 : source_info(all, SOURCE_OWN).revision;
+	if (all->owner) {
+		sources_add_folder(all, "snapshots");
+		sources_add_folder(all, "");
+	}
 	if (all->n)
 		qsort(all->at, all->n, sizeof(*all->at), sources_compare);
 	sources_rank(all);
 	sources_measure_room(all);
-	all->state.revision = all->state.stale ? 0 : source_info(all, SOURCE_OWN).revision;
 	all->state.from_disk = true;
 	return 0;
 }
@@ -193,16 +213,23 @@ static void sources_free(void *data)
 	struct sources *all = data;
 
 	free(all->folder);
+	source_owner_free(all->owner);
 	free(all->at);
 	free(all);
 }
 
-struct worker_job *sources_read(struct worker *worker, const char *etcd_dir,
+struct worker_job *sources_read(const struct sources_config *config,
 	const struct peers_state *state, sources_fn *done, void *arg)
 {
+	const struct identity *identity = config->identity;
 	struct sources *all = xmalloc(sizeof(*all));
 
-	*all = (struct sources){
-		.folder = xstrdup(etcd_dir), .state = *state, .done = done, .arg = arg};
-	return worker_submit(worker, sources_run, all, sources_free, sources_on_done, all);
+	*all = (struct sources){.folder = xstrdup(config->etcd_dir),
+		.check_all = config->check_all,
+		.state = *state,
+		.done = done,
+		.arg = arg};
+	if (identity)
+		all->owner = source_owner_new(identity, identity->bundle->prefix);
+	return worker_submit(config->worker, sources_run, all, sources_free, sources_on_done, all);
 }

@@ -130,6 +130,10 @@ static void inquiry_find_roles(struct inquiry *s)
 struct inquiry *inquiry_new(const struct inquiry_config *config)
 {
 	const struct runtime *rt = config->rt;
+	const struct sources_config disk = {.worker = rt->disk,
+		.etcd_dir = rt->conf->paths.etcd_dir,
+		.identity = rt->identity,
+		.check_all = true};
 	CLEANUP(freep) places_name *names = xcalloc(1 + PEERS_MEMBERS_MAX, sizeof(*names));
 	struct inquiry *s = xcalloc(1, sizeof(*s));
 
@@ -153,8 +157,7 @@ struct inquiry *inquiry_new(const struct inquiry_config *config)
 		if (i > 0)
 			q->call = peers_ask_state(config->peers, names[i], inquiry_on_state, q);
 		else
-			q->call = sources_read(rt->disk, rt->conf->paths.etcd_dir, config->own,
-				inquiry_on_sources, q);
+			q->call = sources_read(&disk, config->own, inquiry_on_sources, q);
 	}
 	inquiry_find_roles(s);
 	return s;

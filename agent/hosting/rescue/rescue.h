@@ -2,7 +2,7 @@
  * struct rescue: replaces the collective's own etcd, after the majority of its voters was lost for good, by a new one that
  * has only this server. The administrator has decided that; the agent never does.
  *
- * 1. The snapshot, or else the database of this server's etcd, is checked (rescue/source_check.h).
+ * 1. The snapshot, or else the database of this server's etcd, is checked (peers/source_check.h).
  * 2. The plan is written to cfg/rescue. From now on the rescue is carried through, also if the agent is started again.
  * 3. etcd is stopped, and its data folder renamed. The data are restored beside it, as another cluster: the epoch of the
  *    bundle is raised, and is part of the token that etcd makes its cluster id from. The lost members have the former id,

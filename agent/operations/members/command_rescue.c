@@ -206,6 +206,23 @@ static void rescue_add_member(
 	json_set_seconds(row, "quorum_age", state->quorum_age);
 }
 
+/* A rescue with the file gives the full reason, and the remedy. */
+static const char *rescue_refusal(const struct source *source)
+{
+	switch (source->refusal) {
+	case -EXDEV:
+		return "it is from another collective";
+	case -ENOKEY:
+		return "this server lacks its collective key";
+	case -EPERM:
+		return "this server is not a member in it";
+	case -ENODATA:
+		return "it has no collective";
+	default:
+		return "it is damaged, unreadable or a hard link";
+	}
+}
+
 static void rescue_add_snapshots(json *answer, const struct inquiry *inquiry)
 {
 	json *list = json_set(answer, "snapshots", json_new_array());
@@ -223,6 +240,8 @@ static void rescue_add_snapshots(json *answer, const struct inquiry *inquiry)
 		json_set_number(row, "size", all[i].size);
 		json_set_i64(row, "revision", all[i].revision);
 		json_set_bool(row, "former", all[i].former);
+		if (all[i].refusal)
+			json_set_str(row, "refusal", rescue_refusal(&all[i]));
 	}
 }
 

@@ -1,9 +1,6 @@
-/*
- * The thread reads the whole file, and keeps the last values of the few keys that matter. The loop judges them, because it
- * owns the identity.
- */
+/* The whole file is read, and the last values of the few keys that matter are kept. */
 #include "config.h"
-#include "rescue/source_check.h"
+#include "peers/source_check.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -31,15 +28,46 @@
 	"rescue with newer data, and bring its nodes back with collective restore if you need "    \
 	"them"
 
+struct source_owner {
+	char *name, *key_hash;
+	struct bundle *bundle; /* has only the id, the prefix and the collective keys */
+};
+
 struct check {
-	struct source_check_config config;
-	char *folder, *file, *path, *prefix, *name;
+	const struct source_owner *owner;
+	const char *path;
 	struct source_facts facts;
 	char *collective, *member; /* the records; NULL: there is none */
 	json *wrapped;		   /* by key: the later collective keys that wait for this server */
 };
 
-/* ---- on the thread ---- */
+struct source_owner *source_owner_new(const struct identity *identity, const char *prefix)
+{
+	struct source_owner *owner = xmalloc(sizeof(*owner));
+	struct bundle *bundle = bundle_new();
+
+	bundle->id = xstrdup(identity->bundle->id);
+	bundle->prefix = xstrdup(prefix);
+	memcpy(bundle->key, identity->bundle->key, sizeof(bundle->key));
+	memcpy(bundle->held, identity->bundle->held, sizeof(bundle->held));
+	bundle->held_count = identity->bundle->held_count;
+	*owner = (struct source_owner){.name = xstrdup(identity->name),
+		.key_hash = xstrdup(identity->key_hash),
+		.bundle = bundle};
+	return owner;
+}
+
+void source_owner_free(struct source_owner *owner)
+{
+	if (!owner)
+		return;
+	free(owner->name);
+	free(owner->key_hash);
+	bundle_free(owner->bundle);
+	free(owner);
+}
+
+/* ---- reading ---- */
 
 static void check_keep(char **to, const struct etcd_event *event)
 {
@@ -59,7 +87,7 @@ static uint64_t check_cluster_id(const struct etcd_kv *kv)
 static int check_on_change(const struct etcd_event *event, void *arg, struct err *err UNUSED)
 {
 	struct check *c = arg;
-	const char *key = text_after(event->kv.key, c->prefix);
+	const char *key = text_after(event->kv.key, c->owner->bundle->prefix);
 
 	if (!key)
 		return 0;
@@ -67,9 +95,10 @@ static int check_on_change(const struct etcd_event *event, void *arg, struct err
 		check_keep(&c->collective, event);
 	else if (text_eq(key, KEY_ETCD_MEMBERS))
 		c->facts.cluster_id = check_cluster_id(&event->kv);
-	else if (text_eq(text_after(key, KEY_MEMBERS), c->name))
+	else if (text_eq(text_after(key, KEY_MEMBERS), c->owner->name))
 		check_keep(&c->member, event);
-	else if (text_starts(key, KEY_REKEY_WRAPPED) && text_eq(strrchr(key, '/') + 1, c->name))
+	else if (text_starts(key, KEY_REKEY_WRAPPED) &&
+		 text_eq(strrchr(key, '/') + 1, c->owner->name))
 		(json_get(c->wrapped, key) ? json_replace_str : json_set_str)(
 			c->wrapped, key, event->kv.value);
 	return 0;
@@ -92,17 +121,16 @@ static bool check_has_changed(int fd, struct stat *st)
 	       (st->st_mtim.tv_sec != before.tv_sec || st->st_mtim.tv_nsec != before.tv_nsec);
 }
 
-static int check_run(void *data, struct err *err)
+static int check_file(struct check *c, const char *folder, const char *file, struct err *err)
 {
-	struct check *c = data;
-	CLEANUP(closep) int fd = source_open(c->folder, c->file, err);
-	bool own = text_eq(c->file, SOURCE_OWN);
-	struct stat st, folder;
+	CLEANUP(closep) int fd = source_open(folder, file, err);
+	bool own = text_eq(file, SOURCE_OWN);
+	struct stat st;
 	int rc, attempts = 0;
 
 	if (fd < 0)
 		return fd;
-	if (fstat(fd, &st) < 0 || stat(c->folder, &folder) < 0)
+	if (fstat(fd, &st) < 0)
 		return err_errno(err, -errno, "cannot read %s", c->path);
 	if (!S_ISREG(st.st_mode))
 		return err_set(err, -EINVAL, "%s is not a regular file", c->path);
@@ -115,15 +143,12 @@ static int check_run(void *data, struct err *err)
 	while (rc < 0 && ++attempts < ATTEMPTS && check_has_changed(fd, &st));
 	if (rc < 0)
 		return err_wrap(err, rc, "%s can't be restored", c->path);
-	if (!own && geteuid() == 0 && fchown(fd, folder.st_uid, folder.st_gid) < 0)
-		return err_errno(
-			err, -errno, "cannot change the owner of %s to the etcd user", c->path);
 	c->facts.size = st.st_size;
 	c->facts.hashed = st.st_size % PAGE_MIN == HASH_SIZE;
 	return 0;
 }
 
-/* ---- on the loop ---- */
+/* ---- judging ---- */
 
 /* True: the bundle is from before a change of the collective key, and the member will find the new key in etcd. */
 static bool check_can_catch_up(const struct check *c)
@@ -137,7 +162,7 @@ static bool check_can_catch_up(const struct check *c)
 
 		if (record_parse(json_text(it), strlen(json_text(it)), &record, NULL) == 0 &&
 			json_str(record, "under", &under, NULL) == 0 &&
-			signing_find(c->config.identity->bundle, under, &which))
+			signing_find(c->owner->bundle, under, &which))
 			return true;
 	}
 	return false;
@@ -145,10 +170,9 @@ static bool check_can_catch_up(const struct check *c)
 
 static int check_member(const struct check *c, struct err *err)
 {
-	const struct identity *identity = c->config.identity;
 	struct member_record record;
-	int rc = c->member ? member_record_decode(&record, c->name, c->member, strlen(c->member),
-				     identity->bundle, NULL)
+	int rc = c->member ? member_record_decode(&record, c->owner->name, c->member,
+				     strlen(c->member), c->owner->bundle, NULL)
 			   : -ENOENT;
 
 	if (rc == -ENOKEY && check_can_catch_up(c))
@@ -158,7 +182,7 @@ static int check_member(const struct check *c, struct err *err)
 			"%s was written under a collective key that this server does not have, so "
 			"no member could use it: " OTHER_WAY,
 			c->path);
-	if (rc < 0 || !text_eq(record.key, identity->key_hash))
+	if (rc < 0 || !text_eq(record.key, c->owner->key_hash))
 		return err_set(err, -EPERM,
 			"this server is not a member in %s: run the command on a server that was a "
 			"member at the time, or " OTHER_WAY,
@@ -168,7 +192,7 @@ static int check_member(const struct check *c, struct err *err)
 
 static int check_judge(const struct check *c, struct err *err)
 {
-	const char *own = c->config.identity->bundle->id;
+	const char *own = c->owner->bundle->id;
 	char shown[TEXT_PRINTABLE_MAX];
 	struct collective_record record;
 
@@ -176,53 +200,99 @@ static int check_judge(const struct check *c, struct err *err)
 		return err_set(err, -ENODATA, "%s is an empty database", c->path);
 	if (!c->collective ||
 		collective_record_decode(&record, c->collective, strlen(c->collective), NULL) < 0)
-		return err_set(err, -ENODATA, "%s has no collective below %s", c->path, c->prefix);
+		return err_set(err, -ENODATA, "%s has no collective below %s", c->path,
+			c->owner->bundle->prefix);
 	if (!text_eq(record.id, own))
 		return err_set(err, -EXDEV,
 			"%s is from another collective (%s, not %s): collective restore can import "
 			"its nodes into a running collective",
 			c->path, text_printable(record.id, strlen(record.id), shown), own);
-	if (c->facts.revision < c->config.revision)
-		return err_set(err, -ERANGE,
-			"%s ends at revision %" PRId64 ", but revision %" PRId64 " was expected",
-			c->path, c->facts.revision, c->config.revision);
 	return check_member(c, err);
 }
 
-static void check_on_done(int rc, const char *why, void *arg)
+int source_check_now(const struct source_owner *owner, const char *folder, const char *file,
+	struct source_facts *ret, struct err *err)
 {
-	const struct check *c = arg;
-	struct err err = {""};
+	CLEANUP(freep) char *path = file_join(folder, file);
+	struct check c = {.owner = owner, .path = path, .wrapped = json_new_object()};
+	int rc = check_file(&c, folder, file, err);
 
-	rc = rc < 0 ? err_set(&err, rc, "%s", why) : check_judge(c, &err);
-	c->config.done(rc, err.text, &c->facts, c->config.arg);
+	if (rc == 0)
+		rc = check_judge(&c, err);
+	*ret = c.facts;
+	free(c.collective);
+	free(c.member);
+	json_free(c.wrapped);
+	return rc;
 }
 
-static void check_free(void *data)
-{
-	struct check *c = data;
+/* ---- before a rescue ---- */
 
-	free(c->folder);
-	free(c->file);
-	free(c->path);
-	free(c->prefix);
-	free(c->name);
-	free(c->collective);
-	free(c->member);
-	json_free(c->wrapped);
-	free(c);
+struct job {
+	struct source_check_config config;
+	struct source_owner *owner;
+	char *folder, *file;
+	struct source_facts facts;
+};
+
+static int job_give_to_etcd(const struct job *job, struct err *err)
+{
+	CLEANUP(closep) int fd = source_open(job->folder, job->file, err);
+	struct stat st, folder;
+
+	if (fd < 0)
+		return fd;
+	if (fstat(fd, &st) < 0 || stat(job->folder, &folder) < 0)
+		return err_errno(err, -errno, "cannot read %s/%s", job->folder, job->file);
+	/* The user of etcd owns the folder, and may have replaced the file since it was checked. */
+	if (!S_ISREG(st.st_mode) || st.st_nlink > 1)
+		return err_set(err, -EINVAL, "%s/%s has been replaced", job->folder, job->file);
+	if (fchown(fd, folder.st_uid, folder.st_gid) < 0)
+		return err_errno(err, -errno, "cannot change the owner of %s/%s to the etcd user",
+			job->folder, job->file);
+	return 0;
+}
+
+static int job_run(void *data, struct err *err)
+{
+	struct job *job = data;
+	int rc = source_check_now(job->owner, job->folder, job->file, &job->facts, err);
+
+	if (rc < 0)
+		return rc;
+	if (job->facts.revision < job->config.revision)
+		return err_set(err, -ERANGE,
+			"%s/%s ends at revision %" PRId64 ", but revision %" PRId64 " was expected",
+			job->folder, job->file, job->facts.revision, job->config.revision);
+	if (text_eq(job->file, SOURCE_OWN) || geteuid() != 0)
+		return 0;
+	return job_give_to_etcd(job, err);
+}
+
+static void job_on_done(int rc, const char *why, void *arg)
+{
+	const struct job *job = arg;
+
+	job->config.done(rc, why, &job->facts, job->config.arg);
+}
+
+static void job_free(void *data)
+{
+	struct job *job = data;
+
+	source_owner_free(job->owner);
+	free(job->folder);
+	free(job->file);
+	free(job);
 }
 
 struct worker_job *source_check(const struct source_check_config *config)
 {
-	struct check *c = xmalloc(sizeof(*c));
+	struct job *job = xmalloc(sizeof(*job));
 
-	*c = (struct check){.config = *config,
+	*job = (struct job){.config = *config,
+		.owner = source_owner_new(config->identity, config->prefix),
 		.folder = xstrdup(config->folder),
-		.file = xstrdup(config->file),
-		.path = file_join(config->folder, config->file),
-		.prefix = xstrdup(config->prefix),
-		.name = xstrdup(config->identity->name),
-		.wrapped = json_new_object()};
-	return worker_submit(config->worker, check_run, c, check_free, check_on_done, c);
+		.file = xstrdup(config->file)};
+	return worker_submit(config->worker, job_run, job, job_free, job_on_done, job);
 }
