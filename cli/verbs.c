@@ -492,8 +492,8 @@ const struct verb verbs[] = {
 	{
 		.name = "rescue",
 		.group = GROUP_REPAIR,
-		.args = "[--snapshot [FILE]]",
-		.max = 1,
+		.args = "[--snapshot [FILE ...]]",
+		.max = VERB_ANY,
 		.help = "Recover after most voters of the built-in etcd were lost",
 		.details = "This server becomes the only voter, and the other members follow it",
 		.options =

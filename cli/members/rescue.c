@@ -74,6 +74,7 @@ static void rescue_print_snapshot(FILE *out, const json *row)
 {
 	char shown[NUM_DURATION_MAX];
 	CLEANUP(freep) char *age = NULL;
+	const char *refusal = answer_text(row, "refusal");
 	double at = 0, size = 0, now = (double)time(NULL);
 	const char *contents = !json_at(row, "revision")       ? "" /* an agent of release 0.2.0 */
 			       : answer_count(row, "revision") ? ", revision "
@@ -85,17 +86,25 @@ static void rescue_print_snapshot(FILE *out, const json *row)
 	output_line(out, "    %-44s %12s, %.1f MB%s%s%s",
 		rescue_short_name(answer_text(row, "file")), age ? age : "age unknown", size / 1e6,
 		contents, answer_count(row, "revision") ? answer_text(row, "revision") : "",
-		answer_is_set(row, "former") ? " of another etcd cluster" : "");
+		answer_is_set(row, "former") && !*refusal ? " of another etcd cluster" : "");
+	if (*refusal)
+		output_line(out, "        can't be used: %s", refusal);
+}
+
+static int rescue_ask_list(struct call *call, json **ret_answer)
+{
+	json *request = command_request("rescue");
+
+	json_set_bool(request, "list", true);
+	return rescue_ask(call, request, ret_answer);
 }
 
 static int rescue_list(struct call *call)
 {
 	CLEANUP(json_freep) json *answer = NULL;
-	json *request = command_request("rescue");
 	const json *row;
 
-	json_set_bool(request, "list", true);
-	if (rescue_ask(call, request, &answer) != CLI_OK)
+	if (rescue_ask_list(call, &answer) != CLI_OK)
 		return CLI_FAILED;
 	if (call_option(call, "json")) {
 		output_json_line(call->out, answer);
@@ -126,6 +135,39 @@ static const json *rescue_find(const json *answer, const char *file)
 			return row;
 	}
 	return NULL;
+}
+
+/* Reduces several files, as a glob names them, to the one with the newest data that this server can use. */
+static int rescue_choose(struct call *call)
+{
+	CLEANUP(json_freep) json *answer = NULL;
+	int64_t newest = 0;
+
+	if (rescue_ask_list(call, &answer) != CLI_OK)
+		return CLI_FAILED;
+	for (int i = 0; i < call->count; i++) {
+		const json *row = rescue_find(answer, call->args[i]);
+		CLEANUP(freep) char *text = NULL;
+
+		/* A file that was not compared may be the newest. */
+		if (!row) {
+			text = xasprintf("'%s' is not among the files that 'collective rescue "
+					 "--snapshot' lists",
+				call->args[i]);
+			return command_failed(call, text);
+		}
+		if (json_at(row, "refusal") || answer_is_set(row, "former") ||
+			answer_count(row, "revision") <= newest)
+			continue;
+		newest = answer_count(row, "revision");
+		call->args[0] = call->args[i];
+	}
+	if (!newest)
+		return command_failed(
+			call, "none of these files is a usable snapshot of this collective's etcd: "
+			      "see 'collective rescue --snapshot'");
+	call->count = 1;
+	return CLI_OK;
 }
 
 /* ---- what there is ---- */
@@ -423,6 +465,8 @@ int run_rescue(struct call *call)
 		return command_usage(call, "rescue: FILE can only be given with --snapshot");
 	if (snapshot && !call->count)
 		return rescue_list(call);
+	if (call->count > 1 && rescue_choose(call) != CLI_OK)
+		return CLI_FAILED;
 	request = command_request("rescue");
 	json_set_bool(request, "query", true);
 	if (rescue_ask(call, request, &answer) != CLI_OK)

@@ -223,7 +223,18 @@ def test_a_site_returns_from_its_nightly_archives(new_site, tmp_path):
         member.restore({})
         member.power_on()
     unpack, rescue, invite, finish = blocks("All servers are lost", "trouble.md")
-    guide.type(unpack + rescue)
+    # Beside confluent, `hardware enable` founds a collective in the same way.
+    mgt1.run("nodedefine founding")
+    assert mgt1.collective("snapshot").rc == 0
+    foreign = glob.glob(mgt1.etcd_path("snapshots", "*"))
+    guide.type(unpack)
+    assert "can't be used: it is from another collective" in mgt1.collective("rescue", "--snapshot").out
+    advice = mgt1.collective("rescue").err
+    assert "--snapshot mgt1@" in advice and not any(os.path.basename(file) in advice for file in foreign), advice
+    assert "none of these files" in mgt1.collective("rescue", "--yes", "--snapshot", foreign[0], foreign[0]).err
+    assert "is not among" in mgt1.collective("rescue", "--yes", "--snapshot", foreign[0], "typo").err
+    out = guide.shell(rescue[0].split("# ")[1], "mgt1")
+    assert "WARNING" not in out and "another" not in out, out
     guide.type(line.replace("mgt1", "mgt2") for line in unpack)
     wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], 60, "mgt3 to be offline")
     guide.type(invite + finish)
