@@ -163,9 +163,9 @@ static int rescue_choose(struct call *call)
 		call->args[0] = call->args[i];
 	}
 	if (!newest)
-		return command_failed(
-			call, "none of these files is a usable snapshot of this collective's etcd: "
-			      "see 'collective rescue --snapshot'");
+		return command_failed(call,
+			"none of these files is a usable snapshot of this collective's etcd: "
+			"see 'collective rescue --snapshot'");
 	call->count = 1;
 	return CLI_OK;
 }

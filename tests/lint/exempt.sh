@@ -6,7 +6,7 @@ cd "${top_srcdir:-.}" || exit 99
 # shellcheck source=tests/lint/lib.sh
 . tests/lint/lib.sh
 
-limit=1078
+limit=1076
 files=$(grep -v '^#' tests/lint/exempt.txt) || exit 99
 count=0
 for file in $files; do
