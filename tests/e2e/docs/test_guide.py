@@ -8,39 +8,12 @@ import pytest
 from harness.confluent import BMC_PASSWORD
 from harness.confluent_machine import Room
 from harness.confluent_steps import DEADLINE, enable, repeat
+from harness.guide_reader import Reader
 from harness.installer import together
-from harness.manual import blocks, literals, read_page, replay
+from harness.manual import blocks, literals, read_page
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
-
-
-class Reader:
-    """Types on mgt1, unless a line has the prompt of another server."""
-
-    def __init__(self, room):
-        self.room = room
-        self.mgt1, self.mgt2, self.mgt3 = room.servers.values()
-
-    def type(self, line, statuses=(0,)):
-        name, command = re.fullmatch(r"(?s)(?:\[root@(\w+)\])?(?:# )?(.*)", line).groups()
-        status, out = self.room.servers[name or "mgt1"].at_prompt(command)
-        print(f"{line}\n{out}")
-        assert status in statuses, (line, out)
-        return out
-
-    def block(self, page, heading, number=0):
-        """In a block with prompts, the other lines are output."""
-        lines = blocks(heading, page)[number]
-        prompted = [line for line in lines if line.startswith(("# ", "[root@"))]
-        return "".join(map(self.type, prompted or ["set -e\n" + "\n".join(lines)]))
-
-    def transcript(self, page, events=None):
-        def answer(line):
-            # In a pipe, standard output is buffered, and errors may overtake it.
-            out, err = self.type(f"{{ {line}; }} 2>/tmp/errors; echo ====; cat /tmp/errors").split("====\n")
-            return out + err, err + out
-        return replay(literals(read_page(f"docs/{page}")), answer, events)
 
 
 @pytest.fixture(name="site", scope="module")
@@ -140,8 +113,6 @@ def test_managers(reader):
         repeat(reader.mgt1, "collective nodes | grep -F 'mgt2 (offline): no nodes'")
 
     def boot():
-        reader.mgt2.names.close()
-        reader.mgt2 = reader.room.servers["mgt2"] = Room.SERVER(reader.room, "mgt2", reader.mgt2.host)
-        reader.mgt2.wait()
+        reader.switch_on("mgt2")
         reader.type("collective status --wait")
     assert reader.transcript("managers.md", {"(mgt2 loses power)": fail, "(mgt2 is back)": boot}) >= 25
