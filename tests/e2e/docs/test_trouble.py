@@ -24,7 +24,7 @@ PAGE = "trouble.md"
 ETCD = "/var/lib/collectived-etcd"
 ALL = Room.NAMES
 ANY, FAILS = range(256), range(1, 256)  # exit statuses
-# Archives are binary, and the harness's stand-in for ssh carries only text. Confluent asks the real one for its version.
+# Archives are binary, and the stand-in for ssh carries only text. Confluent asks the real one for its version.
 SSH_WITH_BACKUP = """#!/bin/sh
 case $1 in
 -V) exec /usr/bin/ssh -V ;;
@@ -289,10 +289,10 @@ def test_the_log_of_one_etcd_is_missing(admin):
 
 @pytest.mark.takes(60)
 def test_the_quota_is_raised(admin):
+    admin.on_each("sed -i 's/#quota = 2048;/quota = 3072;/' /etc/confluent/collective.conf")
     for name, server in admin.room.servers.items():
-        server.shell("sed -i 's/#quota = 2048;/quota = 3072;/' /etc/confluent/collective.conf")
         admin.type(f"[root@{name}]# systemctl restart collectived && systemctl restart {quoted('collectived-etcd')}")
-        admin.type("collective status --wait")
+        admin.sees("collective status --json", '"tolerated":1')
         config = repeat(server, "pgrep -ax etcd").split("--config-file=")[1].split()[0]
         assert json.loads(server.run("cat", config))["quota-backend-bytes"] == 3072 << 20
 
