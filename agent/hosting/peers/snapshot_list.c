@@ -179,16 +179,19 @@ void snapshot_list_set_back(int folder, usec_t now)
 }
 
 /* Returns the time from which the age of manual snapshots is counted. A clock that jumps ahead would make all of them old at
- * once. So after a long gap it is the time of the last snapshot before the gap, until the new date has lasted for a day. */
+ * once. So after a long gap it is the time of the last snapshot before the gap, until the new date has lasted for a day.
+ * A file from an earlier jump to the same date does not count by its name: its modification time was set back. */
 static usec_t files_present(const struct files *files, usec_t now)
 {
-	for (size_t i = 0; i < files->n; i++) {
-		const usec_t age = now - files->at[i].at;
+	usec_t last = 0;
 
-		if (age >= DAY)
-			return age > SNAPSHOT_MANUAL_AGE ? files->at[i].at : now;
+	for (size_t i = 0; i < files->n; i++) {
+		const usec_t at = usec_min(files->at[i].at, files->at[i].modified);
+
+		if (now - at >= DAY)
+			last = usec_max(last, at);
 	}
-	return now;
+	return last && now - last > SNAPSHOT_MANUAL_AGE ? last : now;
 }
 
 /* A file that can't be removed does no harm. */

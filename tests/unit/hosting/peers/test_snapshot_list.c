@@ -193,6 +193,8 @@ START_TEST(a_wrong_clock_removes_no_manual_one_of_the_last_week)
 	make_at(wrong, "");
 	make_at(wrong + DAY / 2, SNAPSHOT_MANUAL);
 	make_at(0, SNAPSHOT_MANUAL);
+	/* The next boot has the same wrong clock, which has run on meanwhile. */
+	make_at(wrong + 2 * DAY, "");
 	for (int days = 0; days <= 6; days++)
 		ck_assert(is_kept("mgt1", days * DAY, SNAPSHOT_MANUAL));
 	for (int days = 1; days <= 11; days++)
