@@ -171,6 +171,19 @@ static void origin_find(
 	}
 }
 
+/* True if a command in any "$(…)" of the line has the argument as a word. */
+static bool inner_command_names(const char *line, const char *program, const char *argument)
+{
+	struct origin origin = {false};
+
+	for (const char *p = strstr(line, "$("); p && !origin.named; p = strstr(p + 2, "$(")) {
+		CLEANUP(freep) char *inner = xstrndup(p + 2, (size_t)(skip_command(p) - (p + 2)));
+
+		origin_find(inner, program, argument, &origin);
+	}
+	return origin.named;
+}
+
 int typed_check(const char *line, const char *command, const char *program, const char *argument,
 	struct err *err)
 {
@@ -189,11 +202,11 @@ int typed_check(const char *line, const char *command, const char *program, cons
 		return err_set(err, -EINVAL,
 			"%s is a file here, so the shell expanded %s: write '%s' in quotes", file,
 			glob, glob);
-	if (in_command.runs && !in_line.named)
+	if (in_command.runs && !in_line.named && !inner_command_names(line, program, argument))
 		return err_set(err, -EINVAL,
-			"%s is a file here and is not in the last line of the shell's history, so "
-			"the "
-			"shell may have expanded a pattern: run the command in another folder",
+			"%s is a file here and is not in the last line of the shell's history, "
+			"so the shell may have expanded a pattern: run the command in another "
+			"folder",
 			file);
 	if (*in_line.variable && !in_line.explained)
 		return err_set(err, -EINVAL,

@@ -4,14 +4,12 @@
 if ($?prompt) then
 	foreach _collective_command (collective nodeattrib nodegroupattrib nodelist nodedefine \
 		nodegroupdefine noderemove nodegroupremove noderename nodegrouprename)
-		alias $_collective_command '(set _typed = ('$_collective_command' \!*:q); _collective_pass; \\
-			env '$_collective_command' \!*)'
+		alias $_collective_command \
+			'env CURRENT_CMDLINE="`_collective_line`" COLLECTIVE_TYPED='$_collective_command $_collective_command
 	end
 	unset _collective_command
-	# While a loop runs, the history ends with "end". The values of its variable are in a line before that.
+	# While a loop runs, the history ends with its "end", and all of its lines count as the typed one.
 	# Each use of an alias in the loop adds a hidden entry to the history, hence the large count.
-	alias _collective_pass 'setenv COLLECTIVE_TYPED "$_typed"; \\
-		if ("`history -h 1000000 | tail -n 1`" =~ *end) \\
-			set _typed = ($_typed:q ";" "`history -h 1000000 | grep -w foreach | tail -n 3`"); \\
-		setenv CURRENT_CMDLINE "$_typed"'
+	alias _collective_line 'history -h 1000000 | tac | awk -v ORS=";" $_collective_loop:q'
+	set _collective_loop = 'NR == 1 || open > 0 { print; open += ($1 == "end") - ($1 ~ /^(foreach|while)$/) }'
 endif
