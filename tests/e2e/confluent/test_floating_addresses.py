@@ -12,7 +12,7 @@ from harness.installer import together
 from harness.keepalived import HEALTH
 from harness.manual import blocks
 from harness.real_nodes import assert_installed, begin, findings, ip, settle
-from harness.small_site import RELAY, Operator, SmallSite
+from harness.small_site import RELAY, Operator, Head, SmallSite
 from harness.wait import holds_for, wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
@@ -224,6 +224,15 @@ class FormerSite(SmallSite):
     INVITER = "mgt1"
 
 
+class ChangedHead(Head):
+    """It boots with the spare address of the manual as its fixed one."""
+
+    def share(self):
+        ip(self.host, f"address delete {self.address}/16 dev lan",
+           f"address add 10.1.0.2{self.name[3]}/16 brd + dev lan")
+        return super().share()
+
+
 @pytest.fixture(name="former")
 def make_former():
     yield from boot(FormerSite())
@@ -264,10 +273,15 @@ def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
     repeat(mgt1, "collective status --wait --timeout 20 && nodepower compute")
 
     (lines,) = blocks("From the recipe of 0.7.0", "reference/installers.md")
+    former.SERVER = ChangedHead
     for server in servers:
         for line in lines:
             server.type(for_server(server, line))
-        wait_until(lambda s=server: s.holds(s.address), DEADLINE, "the address to return", every=0.5)
+        server.power_off()
+        booted = former.power_on(server.name)
+        wait_until(lambda s=booted: s.holds(s.address), DEADLINE, "the address to return", every=0.5)
+        repeat(booted, "collective status --wait --timeout 60")
+    mgt1, mgt2, _ = former.servers.values()
     wait_until(lambda: not findings(mgt1), DEADLINE, "the notice to end", every=1)
     repeat(mgt1, "collective check && nodepower compute")
     node = former.nodes[0]
