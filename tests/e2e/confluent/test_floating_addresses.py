@@ -12,7 +12,7 @@ from harness.installer import together
 from harness.keepalived import HEALTH
 from harness.manual import blocks
 from harness.real_nodes import assert_installed, begin, findings, ip, settle
-from harness.small_site import RELAY, Operator, Head, SmallSite
+from harness.small_site import RELAY, Head, Operator, SmallSite
 from harness.wait import holds_for, wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
