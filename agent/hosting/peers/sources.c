@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "etcd/dbfile.h"
 #include "identity/identity.h"
+#include "io/clock.h"
 #include "io/worker.h"
 #include "peers/snapshot_list.h"
 #include "peers/source_check.h"
@@ -109,13 +110,13 @@ static void sources_add_folder(struct sources *all, const char *folder)
 		closedir(dir);
 }
 
-static int sources_compare(const void *a, const void *b)
+static int sources_compare(const void *a, const void *b, void *now)
 {
 	const struct source *x = a, *y = b;
+	const int order = snapshot_name_compare(&(struct snapshot_name){.at = x->at * USEC_PER_SEC},
+		&(struct snapshot_name){.at = y->at * USEC_PER_SEC}, *(const usec_t *)now);
 
-	if (x->at != y->at)
-		return x->at < y->at ? 1 : -1;
-	return strcmp(x->file, y->file);
+	return order ? order : strcmp(x->file, y->file);
 }
 
 /* present->revision is 0 unless a file stands for the present cluster. A restore by etcd 3.4 keeps the former ids beside
@@ -187,6 +188,7 @@ static void sources_measure_room(struct sources *all)
 static int sources_run(void *data, struct err *err UNUSED)
 {
 	struct sources *all = data;
+	usec_t now = clock_wall();
 
 	all->state.revision = all->state.stale ? 0 : source_info(all, SOURCE_OWN).revision;
 	if (all->owner) {
@@ -194,7 +196,7 @@ static int sources_run(void *data, struct err *err UNUSED)
 		sources_add_folder(all, "");
 	}
 	if (all->n)
-		qsort(all->at, all->n, sizeof(*all->at), sources_compare);
+		qsort_r(all->at, all->n, sizeof(*all->at), sources_compare, &now);
 	sources_rank(all);
 	sources_measure_room(all);
 	all->state.from_disk = true;

@@ -434,7 +434,8 @@ static int rescue_may(const struct command_env *env, struct err *err)
 		return err_set(err, -EPERM,
 			"the collective has quorum, so there is nothing to rescue. A lost server "
 			"is replaced automatically; collective delete removes it. To bring back "
-			"nodes from a snapshot: collective restore SNAPSHOT --merge");
+			"nodes from a snapshot, over their later changes: collective restore "
+			"SNAPSHOT --merge");
 	return 0;
 }
 

@@ -122,6 +122,16 @@ START_TEST(the_newest_file_of_the_present_cluster_is_found)
 }
 END_TEST
 
+START_TEST(a_file_of_a_wrong_clock_does_not_stand_for_the_present_cluster)
+{
+	put("snapshots/mgt1@21420101-000000-r8000", FORMER, 8000);
+	state.n_ids = 0;
+	read_sources();
+	ck_assert_str_eq(state.file, DAILY);
+	ck_assert(found[4].former && found[4].revision == 8000);
+}
+END_TEST
+
 /* etcd 3.4 does that. The archive has fewer members too, but a lower revision. */
 START_TEST(a_file_from_before_a_restore_is_former_although_its_ids_were_kept)
 {
@@ -230,6 +240,7 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_loop_test(t, the_newest_file_of_the_present_cluster_is_found, 0, 2);
+	tcase_add_test(t, a_file_of_a_wrong_clock_does_not_stand_for_the_present_cluster);
 	tcase_add_test(t, a_file_from_before_a_restore_is_former_although_its_ids_were_kept);
 	tcase_add_loop_test(
 		t, a_file_that_a_rescue_would_refuse_is_not_recommended, 0, ARRAY_SIZE(refused));
