@@ -193,7 +193,6 @@ static int check_member(const struct check *c, struct err *err)
 static int check_judge(const struct check *c, struct err *err)
 {
 	const char *own = c->owner->bundle->id;
-	char shown[TEXT_PRINTABLE_MAX];
 	struct collective_record record;
 
 	if (!c->facts.revision)
@@ -202,11 +201,14 @@ static int check_judge(const struct check *c, struct err *err)
 		collective_record_decode(&record, c->collective, strlen(c->collective), NULL) < 0)
 		return err_set(err, -ENODATA, "%s has no collective below %s", c->path,
 			c->owner->bundle->prefix);
-	if (!text_eq(record.id, own))
+	if (!text_eq(record.id, own)) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		return err_set(err, -EXDEV,
 			"%s is from another collective (%s, not %s): collective restore can import "
 			"its nodes into a running collective",
 			c->path, text_printable(record.id, strlen(record.id), shown), own);
+	}
 	return check_member(c, err);
 }
 

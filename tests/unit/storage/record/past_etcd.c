@@ -64,13 +64,13 @@ const struct etcd_kv *past_write(int64_t revision, const char *path, const char 
 	if (!value)
 		return NULL;
 	kv.key_len = strlen(key);
-	kv.key = TAKE(key);
 	kv.value_len = strlen(value);
-	kv.value = xstrdup(value);
 	versions = xgrow(versions, n_versions, sizeof(*versions));
 	memmove(versions + at + 1, versions + at, (n_versions - at) * sizeof(*versions));
 	n_versions++;
 	versions[at] = (struct version){kv, INT64_MAX};
+	versions[at].kv.key = TAKE(key);
+	versions[at].kv.value = xstrdup(value);
 	return &versions[at].kv;
 }
 
@@ -112,7 +112,7 @@ static void call_end(void)
 
 bool past_answer(void)
 {
-	CLEANUP(freep) struct etcd_kv *kvs = xcalloc(call.n * n_versions + 1, sizeof(*kvs));
+	CLEANUP(freep) struct etcd_kv *kvs = NULL;
 	struct etcd_op_reply ops[READS_MAX] = {0};
 	struct etcd_reply reply = {0};
 	struct etcd_result result = {.text = "", .reply = &reply};
@@ -122,6 +122,7 @@ bool past_answer(void)
 
 	if (!done)
 		return false;
+	kvs = xcalloc(call.n * n_versions + 1, sizeof(*kvs));
 	for (size_t i = 0; i < call.n; i++) {
 		ops[i] = read_keys(&call.reads[i], kvs + n);
 		n += ops[i].n_kvs;
@@ -200,6 +201,7 @@ struct etcd_call *__wrap_etcd_commit(struct etcd *etcd UNUSED, const struct etcd
 	return call_begin(done, arg);
 }
 
+/* cppcheck-suppress constParameter ; this is the signature of etcd_cancel() */
 void __wrap_etcd_cancel(struct etcd_call *cancelled)
 {
 	if (cancelled)
