@@ -112,7 +112,10 @@ def make_site():
 @pytest.fixture(name="admin")
 def make_admin(site):
     yield site
-    site.assert_whole()
+    try:
+        site.assert_whole()
+    finally:
+        print(*(server.dump() for server in site.room.servers.values()))
 
 
 @pytest.mark.takes(90)
@@ -292,9 +295,10 @@ def test_the_quota_is_raised(admin):
     admin.on_each("sed -i 's/#quota = 2048;/quota = 3072;/' /etc/confluent/collective.conf")
     for name, server in admin.room.servers.items():
         admin.type(f"[root@{name}]# systemctl restart collectived && systemctl restart {quoted('collectived-etcd')}")
-        admin.sees("collective status --json", '"tolerated":1')
-        config = repeat(server, "pgrep -ax etcd").split("--config-file=")[1].split()[0]
+        config = repeat(server, "pgrep -ax etcd | grep -o 'config-file=[^ ]*'").strip().split("=")[1]
         assert json.loads(server.run("cat", config))["quota-backend-bytes"] == 3072 << 20
+        # The other members may not have noticed the restart yet.
+        admin.sees(f"[root@{name}]# collective status --json", '"tolerated":1')
 
 
 @pytest.mark.takes(90)
