@@ -178,8 +178,12 @@ static int set_tls(CURL *easy, const struct http_tls *tls, struct err *err)
 		(void)curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
 	}
-	if (tls && tls->certificate)
+	if (tls && tls->certificate) {
 		SET(CURLOPT_SSLCERT, tls->certificate);
+		/* libcurl finds a session by the certificate's path. A resumed one would present the
+		 * certificate that was there before, which may be revoked or have expired. */
+		SET(CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	}
 	if (tls && tls->key)
 		SET(CURLOPT_SSLKEY, tls->key);
 	return 0;
