@@ -407,6 +407,21 @@ START_TEST(a_client_certificate_that_the_server_does_not_know_is_named_as_the_ca
 }
 END_TEST
 
+START_TEST(no_session_of_a_former_client_certificate_is_resumed)
+{
+	server_wants_client_certificates(versions[_i]);
+	/* Without this context, the server resumes no session that has a client certificate. */
+	SSL_CTX_set_session_id_context(server.context, (const unsigned char *)"test", 4);
+	server_start();
+	request_to("127.0.0.1", "root.pem", "client.pem", "client.key");
+	check_ok();
+	save("client.pem", strangers[0].certificate);
+	save("client.key", strangers[0].key);
+	request_to("127.0.0.1", "root.pem", "client.pem", "client.key");
+	check_failed("the server does not trust the CA of our client certificate");
+}
+END_TEST
+
 START_TEST(a_file_of_ours_that_is_missing_is_named)
 {
 	static const struct {
@@ -485,6 +500,7 @@ static Suite *io_https_suite(void)
 	tcase_add_loop_test(tc, a_server_that_wants_a_client_certificate_says_so, 0, 2);
 	tcase_add_loop_test(
 		tc, a_client_certificate_that_the_server_does_not_know_is_named_as_the_cause, 0, 4);
+	tcase_add_loop_test(tc, no_session_of_a_former_client_certificate_is_resumed, 0, 2);
 	tcase_add_loop_test(tc, a_file_of_ours_that_is_missing_is_named, 0, 3);
 	tcase_add_loop_test(tc, a_file_of_ours_that_is_no_good_is_named, 0, 3);
 	tcase_add_test(tc, a_server_without_tls_is_told_apart);
