@@ -367,3 +367,14 @@ def test_members_that_do_not_start_or_join(admin):
         assert quoted(error) in admin.type(f"[root@mgt3]# collective join {server} -i - <<<'{token}'", FAILS)
     admin.type(f"[root@mgt3]# collective join mgt1 -i - <<<'{token}'")
     admin.type("collective undrain mgt3")
+
+
+@pytest.mark.takes(60)
+def test_a_copy_of_a_member_joins_under_its_own_name(admin):
+    admin.type("[root@mgt3]# systemctl stop collectived collectived-etcd")
+    repeat(admin.mgt1, "collective delete mgt3")
+    files = admin.mgt2.run("sh", "-c", "tar -cP /etc/collective | base64")
+    admin.room.servers["mgt3"].run("sh", "-c", "base64 -d | tar -xpP", stdin=files)
+    admin.type(f"[root@mgt3]# rm -rf {ETCD}/data /var/lib/collectived/* && systemctl start collectived")
+    admin.sees("[root@mgt3]# collective show", "another agent named mgt2 is active")
+    admin.type("collective invite mgt3 | ssh mgt3 /usr/bin/collective join mgt1 -i -")
