@@ -1,4 +1,4 @@
-# Passes the typed command to collective(1), nodeattrib(8) and the other commands, for csh and tcsh at a
+# Passes the typed line to collective(1), nodeattrib(8) and the other commands, for csh and tcsh at a
 # terminal. With it they detect and refuse a noderange that the shell has replaced by the name of a file, see
 # noderange(5).
 if ($?prompt) then
