@@ -51,7 +51,7 @@ usec_t client_now(void)
 	struct timespec ts;
 
 	clock_gettime(CLOCK_BOOTTIME, &ts);
-	return ts.tv_sec * USEC_PER_SEC + ts.tv_nsec / 1000;
+	return usec_from_timespec(ts);
 }
 
 bool peer_cgroup_is_confluents(const char *text)

@@ -35,7 +35,7 @@ static usec_t progress_now(void)
 	struct timespec ts;
 
 	clock_gettime(CLOCK_MONOTONIC, &ts);
-	return ts.tv_sec * USEC_PER_SEC + ts.tv_nsec / 1000;
+	return usec_from_timespec(ts);
 }
 
 void progress_init(FILE *err)

@@ -134,7 +134,7 @@ static usec_t read_start_of_confluent(const char *socket)
 
 	if (stat(socket, &st) < 0)
 		return 0;
-	return st.st_mtim.tv_sec * USEC_PER_SEC + st.st_mtim.tv_nsec / 1000;
+	return usec_from_timespec(st.st_mtim);
 }
 
 static void recorder_update(struct recorder *r, const char *boot)

@@ -262,7 +262,7 @@ const char *guard_take_kill(struct guard_client *client, usec_t *ret_at)
 	close(fd);
 	if (!taken)
 		return NULL;
-	*ret_at = st.st_mtim.tv_sec * USEC_PER_SEC + st.st_mtim.tv_nsec / 1000;
+	*ret_at = usec_from_timespec(st.st_mtim);
 	/* An order of an earlier run is that of its shutdown, which has an entry of its own. */
 	return cause == *GUARD_KILLED_ORDERED ? client->why : GUARD_WHY_LATE;
 }

@@ -122,7 +122,7 @@ static int file_compare(const void *a, const void *b)
 
 static void files_add(struct files *files, const char *name, const struct stat *st, usec_t now)
 {
-	const usec_t modified = st->st_mtim.tv_sec * USEC_PER_SEC + st->st_mtim.tv_nsec / 1000;
+	const usec_t modified = usec_from_timespec(st->st_mtim);
 	struct snapshot_name parsed;
 
 	if (!snapshot_name_parse(name, &parsed))

@@ -8,6 +8,7 @@
 #define BASE_USEC_H
 
 #include <stdint.h>
+#include <time.h>
 
 typedef int64_t usec_t;
 
@@ -29,6 +30,11 @@ static inline usec_t usec_min(usec_t a, usec_t b)
 static inline usec_t usec_max(usec_t a, usec_t b)
 {
 	return a > b ? a : b;
+}
+
+static inline usec_t usec_from_timespec(struct timespec ts)
+{
+	return (usec_t)ts.tv_sec * USEC_PER_SEC + ts.tv_nsec / 1000;
 }
 
 #endif

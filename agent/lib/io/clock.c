@@ -12,7 +12,7 @@ static usec_t clock_read(clockid_t id)
 
 	if (clock_gettime(id, &ts) < 0)
 		abort();
-	return (usec_t)ts.tv_sec * USEC_PER_SEC + ts.tv_nsec / 1000;
+	return usec_from_timespec(ts);
 }
 
 usec_t clock_boot(void)

@@ -111,8 +111,7 @@ static bool poll_is_unchanged(const struct hooks_failure *f, const struct hooks_
 	for (size_t i = 0; i < programs->n; i++) {
 		if (text_eq(programs->paths[i], f->program))
 			return stat(f->program, &st) == 0 &&
-			       st.st_ctim.tv_sec * USEC_PER_SEC + st.st_ctim.tv_nsec / 1000 <=
-				       f->began;
+			       usec_from_timespec(st.st_ctim) <= f->began;
 	}
 	return false;
 }
