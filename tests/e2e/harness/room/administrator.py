@@ -1,0 +1,115 @@
+"""An administrator who reads the status, follows its remedies, and knows nothing of what has happened."""
+
+import collections
+import json
+import re
+import subprocess
+import time
+
+from ..installer import together
+
+# A finding is acted on when it has lasted this long, and this long after the last action.
+LASTING = 15  # seconds
+# The site has this long to become OK, after the end of the events and after each remedy.
+RECOVERY = 90  # seconds
+
+Advice = collections.namedtuple("Advice", "id place text")
+
+# A command runs to the end of its clause.
+COMMAND = re.compile(r"(?:: |[Rr]un )((?:systemctl|collective|collectived|chown|chmod|osdeploy) .*?)"
+                     r"(?:[,;.] |\.?$| \(| on | there)")
+PLACE = re.compile(r"\b[Oo]n (?:each of )?((?:mgt|sn)\d+)")
+# These only show something.
+DIAGNOSIS = re.compile(r"collective (show|status|check|plan|on --here|etcdctl alarm)|systemctl status")
+
+# Remedies that are not a command, and what an administrator types for them. Other words need nothing that the end of an
+# event has not done already, such as freeing up space.
+WORDS = {
+    r"Start it\b": "systemctl start collectived",
+    r"Start etcd there": "systemctl start collectived-etcd",
+    r"start the web server and confluent": "systemctl start httpd confluent",
+    r"timedatectl set-ntp true": "timedatectl set-ntp true",
+}
+
+
+def status(server):
+    """The answer of `collective status --json`. If there is none, the command's error is the finding."""
+    try:
+        _, out, err = server.boot.ask("collective", "status", "--json", timeout=30)
+    except subprocess.TimeoutExpired:
+        out, err = "", "collective status hangs"
+    if out:
+        return json.loads(out)
+    finding = {"id": "no_answer", "level": "critical", "member": server.name, "text": err.strip(), "remedy": ""}
+    return {"verdict": "unknown", "findings": [finding]}
+
+
+def statuses(room):
+    running = room.running
+    return dict(zip(running, together(status, running))) if running else {}
+
+
+def can_stop(room, server):
+    """Whether any member says that the server can be stopped, or that the collective can lose any server."""
+    if any(answer.get("tolerated") for answer in statuses(room).values()):
+        return True
+    answer = server.boot.ask("collective", "status", "--can-stop", server.name)
+    room.note(f"--can-stop {server}: {answer}")
+    return answer[0] == 0
+
+
+def advice_of(answers):
+    """The worst first."""
+    found = [(finding["level"], Advice(finding["id"], finding["member"] or server.name,
+                                       f"{finding['text']}. {finding['remedy']}"))
+             for server, answer in answers.items() for finding in answer["findings"] if finding["level"] != "notice"]
+    return [advice for _, advice in sorted(found, key=lambda one: one[0])]
+
+
+def action_for(room, advice):
+    """(server, line), or None."""
+    place = PLACE.findall(advice.text)[-1:] or [advice.place]
+    server = next((one for one in room.running if one.name == place[0]), None)
+    lines = [line for words, line in WORDS.items() if re.search(words, advice.text)]
+    lines += [line for line in COMMAND.findall(advice.text) if not DIAGNOSIS.match(line)]
+    return (server, lines[0]) if server and lines else None
+
+
+def is_ok(room, answers):
+    """As the guide asks after a start of the site."""
+    return (all(answer["verdict"] == "ok" for answer in answers.values()) and
+            all(together(lambda one: one.boot.ask("collective", "status", "--wait", "--timeout", "1")[0] == 0,
+                         room.members)))
+
+
+def make_changes(room):
+    """Returns whether one has succeeded."""
+    for server in room.running:
+        if room.changes and server.boot.login(room.changes[0])[0] == 0:
+            room.note(f"[root@{server}]# {room.changes.pop(0)}")
+            return True
+    return False
+
+
+def recover(room):
+    """Follows each remedy once, until all members say OK."""
+    acted, first_seen, done = time.monotonic(), {}, set()
+    while True:
+        if make_changes(room):
+            acted = time.monotonic()
+        answers = statuses(room)
+        if not room.changes and is_ok(room, answers):
+            return
+        now, advice = time.monotonic(), advice_of(answers)
+        for one in dict.fromkeys(advice):
+            if one[:2] not in first_seen:
+                room.note(f"finding {one.id}: {one.text}")
+        first_seen = {one[:2]: first_seen.get(one[:2], now) for one in advice}
+        actions = [action_for(room, one) for one in advice if now > max(acted, first_seen[one[:2]]) + LASTING]
+        if action := next((one for one in actions if one and one not in done), None):
+            done.add(action)
+            action[0].attempt(action[1])
+            acted = time.monotonic()
+        shown = "\n".join(dict.fromkeys(f"    {one.text} [{one.id}]" for one in advice))
+        assert now < acted + RECOVERY, f"not OK after these remedies: {sorted(done, key=str)}\n{shown}"
+        room.let_pass(2)

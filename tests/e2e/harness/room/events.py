@@ -1,0 +1,372 @@
+"""What happens in a machine room.
+
+An event is a generator. It begins before its `yield`, and its cause ends after it: power returns, or a typing error is
+corrected. Damage that remains is left to the remedies. Of the events of a round, those that stand first here begin first,
+so those that need a sound site are at the top."""
+
+import collections
+import contextlib
+import os
+import shutil
+import signal
+import time
+
+from ..confluent import BMC_PASSWORD, BMC_USER, CONFLUENT
+from ..installer import together
+from ..small_disk import fill
+from . import administrator
+from .server import TEMPLATE
+
+Event = collections.namedtuple("Event", "play alone")
+EVENTS = {}
+UNITS = {"agent": "collectived", "etcd": "collectived-etcd", "bridge": "collectived-bridge",
+         "guard": "collectived-guard", "confluent": "confluent"}
+
+
+def event(name, real=False, alone=False):
+    """The function takes the room, the server that was drawn, and a source of chance. real: the stand-in for confluent
+    can't have it. alone: it is a round of its own."""
+    def add(function):
+        if CONFLUENT or not real:
+            EVENTS[name] = Event(contextlib.contextmanager(function), alone)
+        return function
+    return add
+
+
+def change(name, line, back=None, **options):
+    """An administrator's command, in which {server} is the one that was drawn."""
+    @event(name, **options)
+    def play(room, server, _):
+        server.boot.type(line.replace("{server}", server.name))
+        yield
+        room.changes += [back] if back else []
+
+
+def command(name, line, back=None):
+    """A command on the server that was drawn."""
+    @event(name)
+    def play(_room, server, _):
+        server.attempt(line)
+        yield
+        if back:
+            server.attempt(back)
+
+
+def boot_in_any_order(room, servers, chance):
+    for server in chance.sample(servers, len(servers)):
+        server.power_on()
+        room.let_pass(chance.choice([0, 0, 3, 15]))
+
+
+def cut_power(room, server, chance):
+    """Returns the servers that have lost it: that one, and some or all others."""
+    others = [one for one in room.members if one is not server]
+    lost = [server, *chance.sample(others, chance.choice([0, 1, 2, 3, 3]))]
+    for one in lost:
+        one.power_off()
+    return lost
+
+
+@contextlib.contextmanager
+def without_bmcs(room, servers):
+    markers = [] if CONFLUENT else [one.system / "root/etc/confluent/follower/no-bmcs" for one in servers]
+    for marker in markers:
+        marker.touch()
+    with room.links_down([one.host for one in servers], [one for one in room.wire.hosts if one.name.startswith("bmc")]):
+        yield
+    for marker in markers:
+        marker.unlink(missing_ok=True)
+
+
+# work that the manual describes
+
+
+@event("heads-replaced", alone=True)
+def _(room, _server, _chance):
+    """Meanwhile the service node is off."""
+    room.service_node.power_off()
+    for index, old in enumerate(room.heads):
+        inviter = room.heads[index - 1]
+        old.power_off()
+        room.former.append(old)
+        new = room.members[index] = room.new_server(f"mgt{len(room.former) + 3}")
+        room.publish_names()
+        new.install()
+        new.enable()
+        room.join(new, inviter)
+        new.initialize()
+        inviter.boot.type(f"collective delete {old} && {room.assignment()}")
+        inviter.boot.type("collective status --wait --ignore offline,no_other_candidate")
+    room.service_node.power_on()
+    yield
+
+
+@event("not-initialized", real=True, alone=True)
+def _(room, _server, _chance):
+    """The manual allows that for a member that is no node's candidate, so no remedy is due."""
+    server, head = room.service_node, room.heads[0]
+    head.boot.type(f"nodeattrib everything collective.managercandidates={','.join(map(str, room.heads))} && "
+                   f"nodeattrib collective.manager={server} collective.preferredmanager={head} collective.manager={head}")
+    server.boot.shell("mkdir /root/kept; cd /etc/confluent; mv ssh tls /root/kept; systemctl stop httpd\n"
+                      "systemctl restart collectived")
+    server.boot.type(f"collective status --wait --timeout {administrator.RECOVERY}")
+    server.boot.shell("mv /root/kept/* /etc/confluent; rmdir /root/kept; systemctl start httpd")
+    head.boot.type(room.assignment())
+    yield
+
+
+# the database
+
+change("drain", "collective drain {server}")
+change("no-manager", "nodeattrib n1 collective.manager=")
+change("mistyped-address", "nodegroupattrib compute bmc={nod}-bmc", "nodegroupattrib compute bmc={node}-bmc")
+change("wrong-password", "nodegroupattrib compute bmcpass=wrong; nodepower compute; :",
+       f"nodegroupattrib compute bmcpass={BMC_PASSWORD}", real=True)
+change("dark-rack", "nodedefine dark[1:12] bmc=10.77.0.{n1+200} console.method=ipmi hardwaremanagement.method=ipmi "
+       f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD} collective.manager={{server}} collective.managercandidates={{server}} "
+       "&& { nodepower dark[1:12]; :; }", "noderemove dark[1:12]", real=True)
+
+
+@event("only-candidate")
+def _(room, server, _chance):
+    server.boot.type(f"nodeattrib n2 collective.managercandidates={server} collective.manager={server}")
+    yield
+    room.changes.append(room.assignment())
+
+
+# disks that are not the ones that the server had a moment ago
+
+
+@event("reinstalled")
+def _(room, server, _chance):
+    """The data disk is kept, and the files of the member and of confluent come from the backup."""
+    server.boot.shell("tar -C / -czf /srv/room/backup.tgz etc/collective etc/confluent etc/ssl/server.* "
+                      "--ignore-failed-read")
+    uid = server.boot.shell("id -u collective-etcd").strip()
+    server.power_off()
+    shutil.rmtree(server.system)
+    server.power_on()
+    server.boot.shell(f"useradd --system --uid {uid} earlier")
+    server.install()
+    server.boot.shell("systemctl stop collectived confluent; tar -C / -xpzf /srv/room/backup.tgz\n"
+                      "systemctl start collectived")
+    server.attempt("collective hardware enable --yes" + (" && systemctl enable --now httpd" if CONFLUENT else ""))
+    yield
+
+
+def put_back(room, servers, chance):
+    """Each copy is a few writes newer than the one before."""
+    copies, began = {}, time.monotonic()
+    for server in chance.sample(servers, len(servers)):
+        copies[server] = server.copy_disks()
+        room.let_pass(5)
+    for server in servers:
+        server.power_off()
+    if set(room.heads) <= set(servers):
+        room.users.ledger.excuse(began)
+    for server, copy in copies.items():
+        server.put_back(copy)
+    room.publish_names()
+    return list(copies)
+
+
+@event("old-disk")
+def _(room, server, chance):
+    put_back(room, [server], chance)
+    server.power_on()
+    yield
+
+
+@event("old-disks")
+def _(room, _server, chance):
+    boot_in_any_order(room, put_back(room, chance.choice([room.heads, room.members]), chance), chance)
+    yield
+
+
+@event("old-disks-newest-last")
+def _(room, _server, chance):
+    *older, newest = put_back(room, room.heads, chance)
+    boot_in_any_order(room, older, chance)
+    room.let_pass(20)
+    newest.power_on()
+    yield
+
+
+# configuration management
+
+
+@event("template")
+def _(_room, server, _chance):
+    server.boot.path("/etc/confluent/service.cfg").write_text(TEMPLATE, "ascii")
+    server.attempt("systemctl --no-block restart confluent")
+    yield
+
+
+command("drop-ins-purged", "rm -rf /etc/systemd/system/*.service.d; systemctl daemon-reload")
+command("owned-by-root", "chown -R root: /etc/confluent")
+command("readable-by-all", "chmod -R a+rX /etc/confluent /etc/collective")
+
+
+# power
+
+
+@event("power-cut")
+def _(room, server, chance):
+    boot_in_any_order(room, cut_power(room, server, chance), chance)
+    yield
+
+
+@event("late-addresses")
+def _(room, server, chance):
+    lost = cut_power(room, server, chance)
+    late = chance.sample(lost, chance.randint(1, len(lost)))
+    for one in late:
+        one.host.drop_address()
+    boot_in_any_order(room, lost, chance)
+    yield
+    for one in late:
+        one.host.readdress(one.host.ip)
+
+
+@event("late-names")
+def _(room, server, chance):
+    lost = cut_power(room, server, chance)
+    for one in lost:
+        (one.system / "root/etc/hosts").write_text("127.0.0.1 localhost\n", "ascii")
+    boot_in_any_order(room, lost, chance)
+    yield
+    room.publish_names()
+
+
+@event("late-share")
+def _(room, server, chance):
+    lost = cut_power(room, server, chance)
+    for one in lost:
+        (one.outside / "share-is-late").touch()
+    boot_in_any_order(room, lost, chance)
+    yield
+    for one in lost:
+        (one.outside / "share-is-late").unlink()
+
+
+@event("late-bmcs")
+def _(room, server, chance):
+    lost = cut_power(room, server, chance)
+    with without_bmcs(room, room.members):
+        boot_in_any_order(room, lost, chance)
+        yield
+
+
+@event("reboot")
+def _(_room, server, _chance):
+    server.shut_down()
+    server.power_on()
+    yield
+
+
+# disks, clock and share
+
+
+@event("read-only-disk")
+def _(room, server, _chance):
+    """The check of the file system has failed at a boot."""
+    server.power_off()
+    room.mounts.run(f"mount -n -o remount,ro {server.data}")
+    server.power_on()
+    yield
+    server.shut_down()
+    room.mounts.run(f"mount -n -o remount,rw {server.data}")
+    server.power_on()
+
+
+@contextlib.contextmanager
+def filled(folder):
+    """A disk that is read-only takes nothing."""
+    with contextlib.suppress(OSError), open(folder / "filler", "wb") as filler:
+        free = os.statvfs(folder)
+        os.posix_fallocate(filler.fileno(), 0, max(1, free.f_bavail * free.f_frsize - (1 << 20)))
+        filler.seek(0, os.SEEK_END)
+        fill(folder / "filler")
+    yield
+    with contextlib.suppress(OSError):
+        (folder / "filler").unlink()
+
+
+@event("full-disk")
+def _(room, server, _chance):
+    with filled(room.mounts.path(server.data)):
+        yield
+
+
+@event("full-log-disk")
+def _(room, server, _chance):
+    with filled(room.mounts.path(server.logs)):
+        yield
+
+
+@event("clock")
+def _(room, server, chance):
+    step = chance.choice([-1, 1]) * chance.choice([60, 3600, 3 * 86400])
+    room.note(f"the clock of {server} is stepped by {step} s")
+    server.clock.set_wall(step)
+    yield
+
+
+@event("frozen-share")
+def _(room, _server, _chance):
+    room.share.signal(signal.SIGSTOP)
+    yield
+    room.share.signal(signal.SIGCONT)
+
+
+# the network
+
+
+@event("new-address")
+def _(room, server, chance):
+    taken = {host.ip for host in room.wire.hosts}
+    address = chance.choice([one for number in range(100, 200) if (one := f"10.77.0.{number}") not in taken])
+    room.note(f"{server} gets the address {address}")
+    room.wire.readdress(server.host, address)
+    room.addresses[server.name] = address
+    room.publish_names()
+    yield
+
+
+@event("cut-off")
+def _(room, server, _chance):
+    """It still reaches the BMCs."""
+    with room.links_down([server.host], [one.host for one in room.members]):
+        yield
+
+
+@event("lost-bmcs")
+def _(room, server, _chance):
+    with without_bmcs(room, [server]):
+        yield
+
+
+# services
+
+for service, unit in UNITS.items():
+    command(f"{service}-restarted", f"systemctl --no-block try-restart {unit}")
+    command(f"{service}-killed", f"systemctl kill --signal=KILL {unit}")
+for service in ("confluent", "bridge", "guard"):
+    command(f"{service}-stopped", f"systemctl --no-block stop {UNITS[service]}")
+for service in ("agent", "confluent", "etcd"):
+    command(f"{service}-stalls", f"systemctl kill --signal=STOP {UNITS[service]}",
+            f"systemctl kill --signal=CONT {UNITS[service]}")
+command("etcd-hangs", "pkill -STOP -x etcd")
+
+
+@event("all-agents-restarted")
+def _(room, _server, _chance):
+    together(lambda server: server.attempt("systemctl --no-block restart collectived"), room.members)
+    yield
+
+
+@event("off")
+def _(_room, server, _chance):
+    server.power_off()
+    yield
+    server.power_on()

@@ -1,0 +1,118 @@
+"""Draws rounds of events, and tests what the status claims during and after each.
+
+A round is written as `EVENT@SERVER … stop@SERVER ~NUMBER`. SERVER is 1 to 3 for a head, and 4 for the service node. `stop`
+names the server that is switched off if the status allows it. NUMBER decides the rest, such as pauses and orders."""
+
+import contextlib
+import random
+import re
+import time
+
+from ..agent import SANITIZER_REPORT
+from ..wait import wait_until
+from . import administrator
+from .events import EVENTS
+
+NOTICE = 45  # seconds in which the status has to notice a fault that a user has met
+CRASH = re.compile(r"collectived\S*: Main process exited, code=(dumped|killed), status=\d+/(SEGV|ILL|BUS|FPE)")
+
+
+def draw(seed, count):
+    """Each event has its turn before any has a second one."""
+    chance, deck, rounds = random.Random(seed), [], []
+    while len(rounds) < count:
+        names = []
+        for _ in range(chance.randint(1, 3)):
+            deck = deck or chance.sample(list(EVENTS), len(EVENTS))
+            if names and (deck[-1] in names or EVENTS[deck[-1]].alone or EVENTS[names[0]].alone):
+                break
+            names.append(deck.pop())
+        places = {name: chance.randint(1, 4) for name in sorted(names, key=list(EVENTS).index)}
+        places["stop"] = chance.choice([*places.values(), chance.randint(1, 4)])
+        rounds.append(" ".join(f"{name}@{place}" for name, place in places.items()) + f" ~{chance.randint(1, 999)}")
+    return rounds
+
+
+def judge_ok(room, failures, seconds=0):
+    """No member may say OK when something has failed for NOTICE. Watches for at least that many seconds, because a fault
+    may take some time to do harm. Returns what has failed last."""
+    began, since = time.monotonic(), {}
+    while True:
+        failed = failures() | {f"{server} is off" for server in room.members if not server.boot}
+        now = time.monotonic()
+        since = {one: since.get(one, now) for one in failed}
+        claims = [server for server, answer in administrator.statuses(room).items() if answer["verdict"] == "ok"]
+        lasting = sorted(one for one in failed if now > since[one] + NOTICE)
+        assert not (claims and lasting), f"{claims} say OK, although this fails: {lasting}"
+        if now >= began + seconds and not (claims and failed):
+            room.note(f"OK on {claims}; {len(failed)} uses fail")
+            return failed
+        room.let_pass(2)
+
+
+def wait_for_use(room, what, deadline, excused=frozenset()):
+    def works():
+        failed = room.users.use() - excused
+        assert not failed, sorted(failed)
+        return True
+    wait_until(works, deadline, what, every=2)
+
+
+def judge_stop(room, server, failed):
+    """What has worked with the server has to work without it, and with it again."""
+    if not server.boot or not administrator.can_stop(room, server):
+        return
+    failed |= room.users.use()
+    server.power_off()
+    wait_for_use(room, f"the site to work without {server}, which could be stopped", administrator.RECOVERY, failed)
+    server.power_on()
+    wait_for_use(room, f"the site to work with {server}, which could be stopped", administrator.RECOVERY, failed)
+
+
+def judge_writes(room):
+    ledger = room.users.ledger
+    names = list(ledger.acknowledged)
+    for server in room.members:
+        def has_all(server=server):
+            lacking = ledger.lacking(server, names)
+            assert not lacking, lacking
+            return True
+        wait_until(has_all, NOTICE, f"{server} to have the {len(names)} acknowledged writes", every=1)
+    if names:
+        room.members[0].boot.type(f"nodeattrib probe -c {' '.join(names)}")
+    for name in names:
+        del ledger.acknowledged[name]
+
+
+def judge_recovery(room):
+    """Nobody uses the hardware before the site is OK, because a use may end a finding."""
+    administrator.recover(room)
+    wait_for_use(room, "the site to work after it has said OK", NOTICE)
+    judge_writes(room)
+    room.members[0].attempt("collective rebalance")
+    administrator.recover(room)
+
+
+def judge_logs(room):
+    log = room.log()
+    crash = SANITIZER_REPORT.search(log) or CRASH.search(log)
+    assert not crash, log[max(0, crash.start() - 2000):crash.end() + 4000]
+
+
+def play(room, text):
+    room.note(f"ROUND {text}")
+    chance = random.Random(text)
+    places = {name: int(place) - 1 for name, place in re.findall(r"(\S+)@(\d)", text)}
+    stop = places.pop("stop", None)
+    with contextlib.ExitStack() as causes:
+        for name, place in places.items():
+            room.note(f"EVENT {name} at {room.members[place]}")
+            causes.enter_context(EVENTS[name].play(room, room.members[place], chance))
+            room.let_pass(chance.choice([0, 2, 15]))
+        # A use shows a fault to the agents, so at first the site is only watched.
+        judge_ok(room, room.users.consoles.failures, NOTICE)
+        failed = judge_ok(room, room.users.use)
+        if stop is not None:
+            judge_stop(room, room.members[stop], failed)
+        room.note("the causes end")
+    judge_recovery(room)

@@ -1,0 +1,191 @@
+"""The site of the machine room: three heads and a service node, each a booted machine with confluent.
+
+All servers, the BMCs and the users are on the wire. The heads also have a campus network, with their default route.
+/var/lib/confluent is shared by FUSE. With CONFLUENT, confluent, its BMCs and Apache are real, and with RELEASE the agent
+comes from the package. Otherwise the servers have the stand-in for confluent, and the build."""
+
+import contextlib
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import time
+
+from ..confluent import BMC_PASSWORD, BMC_USER, CONFLUENT
+from ..confluent_machine import Room
+from ..confluent_steps import DEADLINE, repeat
+from ..installer import together
+from ..netns import Host
+from ..process import Process
+from ..real_nodes import ip
+from ..required import missing
+from ..second_network import CAMPUS
+from ..wait import holds_for, wait_until
+from .server import CONFLUENT_UID, Server
+
+NODES = [f"n{number}" for number in range(1, 9)]  # the last two are the rack of the service node
+USER, PASSWORD = "alice", "Secret-of-alice-1"
+
+
+class Mounts:
+    """A mount namespace, in which the servers are started. What is mounted there ends with the test's process."""
+
+    def __init__(self):
+        self.holder = Process("mounts", ["unshare", "--mount", "sh", "-c", "echo ready; exec sleep infinity"])
+        self.holder.wait_for_line("ready", DEADLINE)
+        self.enter = ["nsenter", "--mount", f"--target={self.holder.pid}", "--"]
+
+    def run(self, script):
+        done = subprocess.run([*self.enter, "sh", "-ec", script], capture_output=True, text=True, check=False)
+        assert done.returncode == 0, f"{script}\n{done.stderr}"
+
+    def path(self, path):
+        return pathlib.Path(f"/proc/{self.holder.pid}/root{path}")
+
+
+class MachineRoom(Room):
+    """`members` has the heads, and then the service node. `changes` has commands that wait for a member that can write."""
+
+    def __init__(self):
+        if not shutil.which("bindfs"):
+            missing("bindfs is not installed")
+        super().__init__()
+        self.members, self.former, self.changes = [], [], []
+        self.notes, self.cuts, self.addresses = [], [], {}
+        self.mounts = Mounts()
+        self.exports = pathlib.Path(self.folder, "exports")
+        self.share = self.export()
+        self.campus = Host("campus", 250)
+        ip(self.campus, "link add name bridge up type bridge")
+        self.connect_consoles()
+        self.outside = self.wire.hosts[0]
+
+    @property
+    def heads(self):
+        return self.members[:-1]
+
+    @property
+    def service_node(self):
+        return self.members[-1]
+
+    @property
+    def running(self):
+        return [server for server in self.members if server.boot]
+
+    def note(self, text):
+        self.notes.append((time.monotonic(), text))
+
+    @staticmethod
+    def let_pass(seconds):
+        """For a pause that is part of an event."""
+        holds_for(lambda: True, seconds, "time passes", every=0.5)
+
+    # setting up
+
+    def export(self):
+        """Returns the process of the file server."""
+        files, share = pathlib.Path(self.folder, "files"), self.exports / "share"
+        files.mkdir()
+        share.mkdir(parents=True)
+        os.chown(files, CONFLUENT_UID, CONFLUENT_UID)
+        process = Process("bindfs", [*self.mounts.enter, "bindfs", "-f", str(files), str(share)])
+        wait_until(lambda: os.path.ismount(self.mounts.path(share)), DEADLINE, "the share")
+        return process
+
+    def new_server(self, name, is_head=True):
+        """It is switched on, and has no software yet."""
+        server = Server(self, name)
+        if is_head:
+            ip(self.campus, f"link add {name} up master bridge type veth peer name campus "
+               f"netns /proc/{os.getpid()}/fd/{server.host.namespace}")
+            ip(server.host, f"address add {CAMPUS.format(server.host.number)}/24 dev campus", "link set campus up",
+               f"route add default via {CAMPUS.format(254)}")
+        self.addresses[name] = server.host.ip
+        server.power_on()
+        return server
+
+    def join(self, server, inviter):
+        role = "-n" if server is self.service_node else ""
+        token = inviter.boot.type(f"collective invite {role} {server}").strip()
+        server.boot.type(f"echo {token} | collective join {inviter} -i -")
+        key = "cat /etc/collective/confluent-master.key"
+        repeat(server.boot, f"[ $({key}) = {inviter.boot.type(key).strip()} ]")
+        repeat(server.boot, "collective show -v | grep 'permit.*serving'")
+
+    def boot(self):
+        self.provide_agent(f"{self.folder}/built")
+        if CONFLUENT:
+            self.addresses |= {f"{node}-bmc": self.bmc() for node in NODES}
+        for name in ("mgt1", "mgt2", "mgt3", "sn1"):
+            self.members.append(self.new_server(name, name != "sn1"))
+        self.publish_names()
+        together(Server.install, self.members)
+        together(Server.enable, self.members)
+        first, *others = self.members
+        for server in others:
+            self.join(server, first)
+        for server in self.members:
+            server.initialize()
+        self.define_nodes(first.boot)
+
+    def define_nodes(self, boot):
+        boot.type(f"nodegroupdefine compute console.method=ipmi hardwaremanagement.method=ipmi bmc={{node}}-bmc "
+                  f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD}")
+        boot.type(f"nodedefine {','.join(NODES)} groups=compute && nodedefine probe")
+        boot.type("nodedefine boots[1:4] deployment.apiarmed=continuous deployment.pendingprofile=tiny")
+        boot.request("create", "/users/", {"name": USER, "role": "Administrator", "password": PASSWORD})
+        boot.type(self.assignment())
+
+    def assignment(self):
+        """The command line that gives each member two nodes, and the node that boots from it."""
+        heads = ",".join(map(str, self.heads))
+        lines = []
+        for index, server in enumerate(self.members):
+            candidates = heads if server in self.heads else f"{server},{heads}"
+            lines += [f"nodeattrib {','.join(NODES[2 * index:2 * index + 2])} collective.managercandidates={candidates} "
+                      f"collective.manager={server} collective.preferredmanager={server}",
+                      f"nodeattrib boots{index + 1} collective.managercandidates={server},{heads} "
+                      f"collective.manager={server} collective.preferredmanager={server}"]
+        return " && ".join(lines)
+
+    # names and links
+
+    def host_names(self):
+        return "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in self.addresses.items())
+
+    def publish_names(self):
+        for server in self.members:
+            (server.system / "root/etc/hosts").write_text(self.host_names(), "ascii")
+
+    @contextlib.contextmanager
+    def links_down(self, some, others):
+        """These blocks may overlap."""
+        cut = list(some), list(others)
+        self.cuts.append(cut)
+        self.wire.between(*cut, down=True)
+        yield
+        self.cuts.remove(cut)
+        self.wire.between(*cut)
+        for other in self.cuts:
+            self.wire.between(*other, down=True)
+
+    # the end
+
+    def log(self):
+        """What the test has done, and the journals of all servers, in order."""
+        lines = [(stamp, f" >>> {text}") for stamp, text in self.notes]
+        for server in self.members + self.former:
+            lines += server.journal()
+        return "\n".join(f"{stamp:.3f}{text}" for stamp, text in sorted(lines, key=lambda line: line[0]))
+
+    def close(self):
+        self.share.signal(signal.SIGCONT)
+        for server in self.running:
+            server.power_off()
+        if os.environ.get("E2E_KEEP"):
+            pathlib.Path(self.folder, "site.log").write_text(self.log() + "\n", "utf-8")
+        self.share.kill()
+        self.mounts.holder.kill()
+        super().close()
+        self.campus.close()
