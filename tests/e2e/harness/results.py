@@ -102,10 +102,3 @@ def full_log_disk(server):
 def restart_confluent(server):
     server.process("confluent").kill()
     server.start("confluent")
-
-
-@contextlib.contextmanager
-def mistyped_address(site):
-    site.run("nodegroupattrib compute bmc={nod}-bmc")
-    yield
-    site.run("nodegroupattrib compute bmc={custom.bmc}")
