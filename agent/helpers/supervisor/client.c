@@ -433,7 +433,7 @@ void supervisor_stop(struct supervisor_client *client)
 	if (client->has_want && client->at[ORDER_WANT].order.kind == SUPERVISOR_STOP)
 		return;
 	/* no supervisor is started only to hear that there is nothing to do */
-	if (!client->needed && !file_exists(client->wanted_file)) {
+	if (!client->needed && file_is_missing(client->wanted_file)) {
 		client->status.state = SUPERVISOR_STOPPED;
 		return;
 	}

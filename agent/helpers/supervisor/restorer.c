@@ -70,7 +70,7 @@ static int restorer_prepare(void *data, struct err *err)
 	struct restorer_job *job = data;
 	int rc;
 
-	if (file_exists(job->data))
+	if (!file_is_missing(job->data))
 		return err_set(err, -EEXIST, "%s already exists: move it away first", job->data);
 	rc = file_remove_folder(job->temporary, err);
 	return rc < 0 ? rc : restorer_read_config(job, err);

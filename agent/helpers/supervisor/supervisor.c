@@ -181,7 +181,7 @@ static void supervisor_tell(struct supervisor *s)
 		.unfit = supervisor_unfit(s),
 		.old_log = s->versions.old_log,
 		.stale_members = s->versions.stale_members,
-		.data = file_exists(s->wal)};
+		.data = !file_is_missing(s->wal)};
 
 	status.damaged = s->damaged && s->state == SUPERVISOR_FAILED && s->wanted && !s->process;
 	if (s->process) {
@@ -260,12 +260,30 @@ static void supervisor_start_etcd(struct supervisor *s)
 		loop_timer_after(s->look, LOOK);
 }
 
+/* etcd would take files that it can't open for missing or damaged ones, and the data would be replaced. */
+static bool supervisor_may_use_data(struct supervisor *s)
+{
+	struct err err = {""};
+
+	if (folder_check_data(s->folder, &err) == 0)
+		return true;
+	if (folder_has_other_owner(s->folder)) {
+		/* This process can't change its user again. The agent starts another one. */
+		log_info("supervisor", "exiting because %s has a new owner", s->folder);
+		s->ending = true;
+		return false;
+	}
+	supervisor_set(s, SUPERVISOR_STARTING, xstrdup(err.text));
+	loop_timer_after(s->again, ENDING_RETRY);
+	return false;
+}
+
 /* Starts etcd, or sets the reason why not. */
 static void supervisor_try(struct supervisor *s)
 {
 	char *why = NULL;
 
-	if (!installed_look(s->installed))
+	if (!installed_look(s->installed) || !supervisor_may_use_data(s))
 		return;
 	supervisor_read_versions(s);
 	s->missing = !*installed_program(s->installed);
@@ -551,7 +569,7 @@ static int supervisor_serve(struct supervisor *s, const struct conf *conf, struc
 	s->signals[0] = loop_signal_new(s->loop, SIGTERM, supervisor_on_signal, s);
 	s->signals[1] = loop_signal_new(s->loop, SIGINT, supervisor_on_signal, s);
 	s->state = SUPERVISOR_STARTING;
-	s->wanted = file_exists(s->wanted_file);
+	s->wanted = !file_is_missing(s->wanted_file);
 	if (s->wanted)
 		supervisor_wait_for_agent(s);
 	(void)installed_look(s->installed);

@@ -299,7 +299,7 @@ int cluster_marker_read(const char *config_dir, struct buf *ret, struct err *err
 	CLEANUP(freep) char *path = file_join(config_dir, CLUSTER_MARKER);
 	int rc;
 
-	if (!file_exists(path))
+	if (file_is_missing(path))
 		return 0;
 	rc = textfile_read(path, ret, err);
 	return rc < 0 ? rc : 1;

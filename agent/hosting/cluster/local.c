@@ -399,7 +399,7 @@ void local_etcd_facts(const struct local_etcd *l, struct local_etcd_facts *ret)
 	*ret = (struct local_etcd_facts){
 		.cluster_id = l->marker.cluster_id,
 		.id = l->marker.id,
-		.data = file_exists(log),
+		.data = !file_is_missing(log),
 		.files = &l->files,
 		.setup = process->setup,
 		.process = process,

@@ -394,7 +394,7 @@ bool builtin_etcd_has_data(const struct builtin_etcd *e)
 {
 	CLEANUP(freep) char *data = file_join(e->env->rt->conf->paths.etcd_dir, CLUSTER_DATA);
 
-	return file_exists(data);
+	return !file_is_missing(data);
 }
 
 /* ---- as a member ---- */

@@ -130,7 +130,7 @@ static void rescue_put_back(struct rescue *r)
 	CLEANUP(freep) char *other = rescue_path(r, name);
 	struct writes *writes = writes_new();
 
-	if (*r->plan.aside && file_exists(aside)) {
+	if (*r->plan.aside && !file_is_missing(aside)) {
 		if (file_exists(data))
 			writes_rename(writes, data, other);
 		writes_rename(writes, aside, data);
@@ -483,14 +483,14 @@ static void rescue_on_begin(void *arg)
 	local_etcd_facts(c->local, &facts);
 	rescue_plan_begin(&r->plan, c->rt->identity->bundle, facts.files->owner, r->address);
 	former = rescue_path(r, r->plan.aside);
-	if (!*r->plan.aside || !file_exists(former)) {
+	if (!*r->plan.aside || file_is_missing(former)) {
 		snprintf(r->plan.aside, sizeof(r->plan.aside), "%s", aside);
 		r->plan.cluster_id = facts.cluster_id;
 		r->plan.id = facts.id;
 	}
 	rescue_say(r, "checking the data to be restored");
 	/* the database is enough: a restore does not read the log */
-	if (r->file || facts.data || file_exists(database))
+	if (r->file || facts.data || !file_is_missing(database))
 		rescue_check(r, r->file ? r->file : SOURCE_OWN, 0, rescue_on_checked);
 	else
 		rescue_end(r, -ENODATA,

@@ -77,7 +77,7 @@ int rescue_plan_load(struct rescue_plan *ret, const char *config_dir, const stru
 	int rc;
 
 	*ret = (struct rescue_plan){.file = ""};
-	if (!file_exists(path))
+	if (file_is_missing(path))
 		return 0;
 	rc = file_read(path, &b, err);
 	if (rc == 0)

@@ -278,6 +278,13 @@ bool file_exists(const char *path)
 	return stat(path, &st) == 0;
 }
 
+bool file_is_missing(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) < 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
 char *file_join(const char *folder, const char *name)
 {
 	return xasprintf("%s/%s", folder, name);

@@ -64,6 +64,9 @@ int file_check_secret(const char *path, struct err *err) MUST_CHECK;
 int file_scan_dated(const char *folder, const char *prefix, int (*select)(const struct dirent *),
 	usec_t now, struct dirent ***ret);
 bool file_exists(const char *path);
+/* True only if the path is known not to exist. After an error such as EACCES or EIO both functions return false, so this
+ * one has to decide whether something is created, replaced or given up. */
+bool file_is_missing(const char *path);
 /* folder + "/" + name, new. */
 char *file_join(const char *folder, const char *name);
 

@@ -199,10 +199,13 @@ void decide_disk_hangs(const struct facts *f, enum finding_id id, struct finding
 
 void decide_files(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	findings_add_own(f, id, list, f->depends.file_error);
-	if (f->depends.file_error && f->depends.file_remedy)
-		finding_set_remedy(
-			&list->at[list->n - 1], "On %s, %s", f->name, f->depends.file_remedy);
+	struct finding *finding;
+
+	if (!f->depends.file_error)
+		return;
+	finding = findings_add_error(list, id, f->name, f->depends.file_error);
+	if (f->depends.file_remedy)
+		finding_set_remedy(finding, "On %s, %s", f->name, f->depends.file_remedy);
 }
 
 void decide_next_start(const struct facts *f, enum finding_id id, struct findings *list)

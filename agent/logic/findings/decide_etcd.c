@@ -37,7 +37,7 @@ void decide_etcd_server(const struct facts *f, enum finding_id id, struct findin
 		const struct member_facts *m = &f->members[i];
 
 		if (m->etcd_error)
-			findings_add(list, id, m->name, 0, m->etcd_error)->minor =
+			findings_add_error(list, id, m->name, m->etcd_error)->minor =
 				m->etcd_state != ETCD_STATE_DOWN;
 	}
 }

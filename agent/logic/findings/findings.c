@@ -189,6 +189,22 @@ struct finding *findings_add(
 	return findings_add_named(list, id, member, n, detail, first);
 }
 
+struct finding *findings_add_error(
+	struct findings *list, enum finding_id id, const char *member, const char *error)
+{
+	static const char separator[] = "; run: ";
+	const char *end = error ? strstr(error, separator) : NULL;
+	CLEANUP(freep) char *cause = end ? xstrndup(error, (size_t)(end - error)) : NULL;
+	struct finding *finding = findings_add(list, id, member, 0, cause ? cause : error);
+
+	if (!end)
+		return finding;
+	free(finding->command);
+	finding->command = xstrdup(end + strlen(separator));
+	finding_set_remedy(finding, "On %s: %s", member, finding->command);
+	return finding;
+}
+
 void finding_set_remedy(struct finding *finding, const char *fmt, ...)
 {
 	va_list ap;

@@ -353,7 +353,7 @@ static bool founding_has_etcd(const struct founding *f)
 {
 	CLEANUP(freep) char *wanted = file_join(f->rt->conf->paths.etcd_dir, "wanted");
 
-	return file_exists(wanted);
+	return !file_is_missing(wanted);
 }
 
 /* Makes a new bundle. After an interrupted founding its id, key and CA are those of the first

@@ -22,6 +22,7 @@
 #include "identity/runtime.h"
 #include "member/etcdconf.h"
 #include "status/startup.h"
+#include "supervisor/folder.h"
 #include "supervisor/installed.h"
 
 static void stamp_add(uint64_t *stamp, const void *data, size_t len)
@@ -137,18 +138,23 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 
 	(void)stat(folder, &owner);
 	for (const FTSENT *f; tree && (f = fts_read(tree));) {
+		if (f->fts_errno && f->fts_errno != ENOENT && !*e->files.text) {
+			err_errno(&e->files, -f->fts_errno, "cannot read %s", f->fts_path);
+			e->remedy = "repair that disk or its mount";
+		}
 		if (f->fts_info != FTS_F && f->fts_info != FTS_D)
 			continue;
 		database |= text_eq(f->fts_name, "db");
 		log |= text_eq(strrchr(f->fts_name, '.'), ".wal");
 		if (owner.st_uid && !*e->files.text &&
 			(f->fts_statp->st_uid != owner.st_uid || ~f->fts_statp->st_mode & 0600)) {
-			err_set(&e->files, 0, "etcd's user can't write %s", f->fts_path);
-			e->remedy = "give that path and its contents the same owner as "
-				    "paths.etcd_dir, with chown -R and chmod -R u+rwX";
+			CLEANUP(freep) char *command = folder_repair_command(folder, f->fts_statp);
+
+			err_set(&e->files, 0, "etcd's user can't write %s; run: %s", f->fts_path,
+				command);
 		}
 	}
-	if (tree && !(database && log)) {
+	if (tree && !(database && log) && !*e->files.text) {
 		err_set(&e->files, 0, "etcd's data in %s is missing or incomplete", roots[0]);
 		e->remedy = "correct paths.etcd_dir or restore the data; if it is lost, run "
 			    "collective dump before etcd stops";

@@ -345,7 +345,7 @@ static bool leaving_has_lost_all(const struct command_env *env)
 	CLEANUP(freep)
 	char *log = file_join(env->rt->conf->paths.etcd_dir, CLUSTER_DATA "/member/wal");
 
-	return !replica_loading(member_replica(env->parts->member)) && !file_exists(log);
+	return !replica_loading(member_replica(env->parts->member)) && file_is_missing(log);
 }
 
 int leaving_count_own(const struct command *cmd, struct leaving_own *ret, struct err *err)

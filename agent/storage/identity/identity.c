@@ -25,7 +25,7 @@ static int read_if_there(
 	CLEANUP(freep) char *path = file_join(config_dir, name);
 	int rc;
 
-	if (!file_exists(path))
+	if (file_is_missing(path))
 		return 0;
 	rc = secret ? file_check_secret(path, err) : 0;
 	if (rc == 0)
@@ -233,7 +233,7 @@ int identity_check_files(const struct identity *id, const char *config_dir, stru
 	CLEANUP(freep) char *bundle = identity_find_restored(id, config_dir);
 	CLEANUP(freep) char *key = file_join(config_dir, INSTALL_KEY);
 
-	if (!bundle && (id->key || !file_exists(key)))
+	if (!bundle && (id->key || file_is_missing(key)))
 		return 0;
 	return err_set(err, -EBUSY,
 		"%s was put in place after collectived had started, and is not overwritten: "

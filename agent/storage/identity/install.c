@@ -92,7 +92,7 @@ static int keep_old(const char *config_dir, const char *backup, struct err *err)
 		CLEANUP(freep) char *to = file_join(backup, slash ? slash + 1 : files[i].target);
 		int rc;
 
-		if (!file_exists(from))
+		if (file_is_missing(from))
 			continue;
 		rc = file_make_folder(backup, 0700, err);
 		if (rc < 0)
@@ -112,7 +112,7 @@ static int install_put_in_place(const char *config_dir, const char *decided, str
 		char *staged = files[i].staged ? file_join(decided, files[i].staged) : NULL;
 		int rc = 0;
 
-		if (staged && !file_exists(staged))
+		if (staged && file_is_missing(staged))
 			continue; /* not part of this join, or installed before an interruption */
 		if (!staged)
 			rc = file_remove(target, err);
@@ -234,7 +234,7 @@ int install_recover(const char *config_dir, char **ret_backup, struct err *err)
 
 	*ret_backup = NULL;
 	rc = drop_undecided(config_dir, err);
-	if (rc < 0 || !file_exists(decided))
+	if (rc < 0 || file_is_missing(decided))
 		return rc;
 	rc = roll_forward(config_dir, ret_backup, err);
 	if (rc < 0)

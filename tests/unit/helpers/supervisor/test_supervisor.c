@@ -204,6 +204,26 @@ START_TEST(without_data_it_starts_only_if_that_is_intended)
 }
 END_TEST
 
+static bool names_the_error(void)
+{
+	return strstr(rig_status()->why, "etcd can't use ");
+}
+
+/* A loop of links fails for root, too. */
+START_TEST(data_that_cannot_be_read_is_neither_missing_nor_damaged)
+{
+	CLEANUP(freep) char *data = rig_at("etcd/data");
+
+	supervisor_look(rig.client);
+	rig_wait_until(rig_is_stopped);
+	ck_assert_int_eq(symlink(data, data), 0);
+	supervisor_start(rig.client, true);
+	rig_wait_until(names_the_error);
+	ck_assert(rig_status()->data && !rig_status()->damaged);
+	ck_assert_int_eq(rig_starts(), 0);
+}
+END_TEST
+
 START_TEST(what_is_missing_is_named_and_used_when_it_is_there)
 {
 	CLEANUP(freep) char *script = rig_at("etcd.sh"), *aside = rig_at("aside");
@@ -305,6 +325,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, one_that_fails_is_not_started_again_and_says_why);
 	tcase_add_test(tcase, a_port_that_is_in_use_is_tried_again);
 	tcase_add_test(tcase, without_data_it_starts_only_if_that_is_intended);
+	tcase_add_test(tcase, data_that_cannot_be_read_is_neither_missing_nor_damaged);
 	tcase_add_test(tcase, what_is_missing_is_named_and_used_when_it_is_there);
 	tcase_add_test(tcase, an_upgrade_shows_both_versions);
 	tcase_add_test(tcase,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -52,6 +53,24 @@ START_TEST(an_identity_is_made_and_read_again)
 	ck_assert_int_eq(chmod(key_path, 0644), 0);
 	ck_assert_int_eq(identity_load(&id, folder, "mgt1", &warning, &err), -EACCES);
 	ck_assert_ptr_nonnull(strstr(err.text, "chmod 600"));
+	test_folder_remove(folder);
+}
+END_TEST
+
+/* The server would count as standalone, and found another collective. A loop of links fails for root, too. */
+START_TEST(a_bundle_that_cannot_be_read_is_not_missing)
+{
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
+	CLEANUP(freep) char *bundle = file_join(folder, INSTALL_BUNDLE);
+	CLEANUP(freep) char *warning = NULL;
+	struct identity *id = NULL;
+	struct err err = {""};
+
+	ck_assert_int_eq(mkdir(cfg, 0700), 0);
+	ck_assert_int_eq(symlink(bundle, bundle), 0);
+	ck_assert_int_eq(identity_load(&id, folder, "mgt1", &warning, &err), -ELOOP);
+	ck_assert_ptr_nonnull(strstr(err.text, bundle));
 	test_folder_remove(folder);
 }
 END_TEST
@@ -272,6 +291,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("files");
 
 	tcase_add_test(t, an_identity_is_made_and_read_again);
+	tcase_add_test(t, a_bundle_that_cannot_be_read_is_not_missing);
 	tcase_add_test(t, a_founding_is_taken_up_again);
 	tcase_add_loop_test(t, a_new_key_and_certificate_count_when_both_are_on_disk, 0, 2);
 	tcase_add_test(t, a_host_has_an_address);
