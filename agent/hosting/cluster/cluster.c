@@ -458,6 +458,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.arg = config->arg,
 	};
 	const struct cluster_silent_config silent = {.loop = config->rt->loop,
+		.peers = config->peers,
 		.name = config->rt->identity->name,
 		.changed = cluster_on_changed,
 		.arg = c};

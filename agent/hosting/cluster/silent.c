@@ -11,6 +11,7 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "noderange/natsort.h"
+#include "peers/peers.h"
 
 #define SILENT_TIMEOUT USEC_PER_SEC
 #define SILENT_PERIOD  (3 * USEC_PER_SEC)
@@ -73,6 +74,26 @@ static char *silent_remedy(const struct cluster_silent *s, size_t missing, size_
 	return xasprintf("%zu of %s", wanted, all);
 }
 
+/* The voters that this server knows may all have been deleted while it was off. False: nothing suggests that. */
+static bool silent_advise_join(struct cluster_silent *s, size_t missing)
+{
+	CLEANUP(freep)
+	char *server = s->config.peers ? peers_unknown_member(s->config.peers) : NULL;
+	CLEANUP(freep) char *voters = NULL;
+	struct err text = {""};
+
+	if (!server)
+		return false;
+	voters = missing ? silent_names(s, missing, " and ") : xstrdup("the voters");
+	err_set(&text, 0,
+		"It can't reach %s, which may have been replaced: %s is unknown here, but has a "
+		"certificate of the collective. Make sure that it is one of your servers; run: "
+		"collective join --if-needed %s",
+		voters, server, server);
+	silent_set_text(s, text.text);
+	return true;
+}
+
 static void silent_judge(struct cluster_silent *s)
 {
 	CLEANUP(freep) char *remedy = NULL;
@@ -88,6 +109,8 @@ static void silent_judge(struct cluster_silent *s)
 				   "lasts, see journalctl -u collectived-etcd on them");
 		return;
 	}
+	if (silent_advise_join(s, s->n - there))
+		return;
 	while (example->answers)
 		example++;
 	remedy = silent_remedy(s, s->n - there, needed - there);
@@ -176,6 +199,8 @@ void cluster_silent_look(struct cluster_silent *s, const struct etcd_members_rec
 		silent_try(s, &sorted.at[i]);
 	if (s->n && !s->running)
 		silent_judge(s);
+	else if (!s->n && !silent_advise_join(s, 0))
+		silent_set_text(s, "");
 }
 
 const char *cluster_silent_text(const struct cluster_silent *s)

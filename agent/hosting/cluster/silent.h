@@ -14,9 +14,11 @@
 
 struct cluster_silent;
 struct loop;
+struct peers;
 
 struct cluster_silent_config {
 	struct loop *loop;
+	const struct peers *peers;  /* may be NULL */
 	const char *name;	    /* of this server */
 	void (*changed)(void *arg); /* cluster_silent_text() returns another text */
 	void *arg;

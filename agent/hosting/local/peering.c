@@ -28,8 +28,9 @@
 struct peering {
 	const struct local_env *env;
 	struct builtin_etcd *etcd;
-	usec_t peers_until;		 /* they are needed until then */
-	usec_t silent_since;		 /* etcd does not answer; 0: it does */
+	usec_t peers_until;  /* they are needed until then */
+	usec_t silent_since; /* etcd does not answer; 0: it does */
+	usec_t bundle_taken_at;
 	struct worker_job *bundle_write; /* a later bundle is being written; NULL: none */
 };
 
@@ -146,6 +147,7 @@ void peering_take_bundle(struct peering *p, const char *text, const char *from)
 	if (p->env->busy(p->env->arg))
 		return;
 	log_info("etcd", "%s has a newer bundle: switching to it", from);
+	p->bundle_taken_at = loop_now(p->env->rt->loop);
 	in_use = peering_use_later_endpoints(p, later);
 	/* others may not have read yet that the collective has moved to an etcd that is configured */
 	if (later->epoch != p->env->rt->identity->bundle->epoch && later->own_etcd)
@@ -245,6 +247,11 @@ void peering_update(struct peering *p)
 bool peering_writes_bundle(const struct peering *p)
 {
 	return p->bundle_write;
+}
+
+usec_t peering_bundle_taken_at(const struct peering *p)
+{
+	return p->bundle_taken_at;
 }
 
 usec_t peering_silent_since(const struct peering *p)

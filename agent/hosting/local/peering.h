@@ -34,6 +34,8 @@ void peering_need(struct peering *p);
  * command changes this server's files: call it again. */
 void peering_take_bundle(struct peering *p, const char *text, const char *from);
 bool peering_writes_bundle(const struct peering *p);
+/* When a later bundle was last taken; 0: never. */
+usec_t peering_bundle_taken_at(const struct peering *p);
 /* Since when etcd has not answered; 0: it answers. */
 usec_t peering_silent_since(const struct peering *p);
 

@@ -97,6 +97,13 @@ bool peers_have_answered(const struct peers *peers);
 /* The network has only come up now: the same again. */
 void peers_begin_again(struct peers *peers);
 
+/* An administrator has named this server: if it is of this collective, its bundle is taken like that of a known member. */
+void peers_search_at(struct peers *peers, const char *host, int port);
+/* True: it has not answered yet. */
+bool peers_is_searching_at(const struct peers *peers, const char *host, int port);
+/* As channel_unknown_member(), but as the argument of `collective join`. The caller frees it. */
+char *peers_unknown_member(const struct peers *peers);
+
 /* What own_address_missing() has returned on that member when it last asked for a bundle. NULL: nothing, or it has not
  * asked for minutes. The string is valid in this turn of the loop. */
 const char *peers_address_missing(const struct peers *peers, const char *member);

@@ -245,6 +245,26 @@ void peers_search(struct peers *peers, bool wanted)
 		peers_wait(peers, wanted ? SEARCH_FIRST : POLL_PAUSE);
 }
 
+void peers_search_at(struct peers *peers, const char *host, int port)
+{
+	peers->search_at = loop_now(peers->config.rt->loop);
+	peers_ask_bundle_at(peers, host, port);
+}
+
+bool peers_is_searching_at(const struct peers *peers, const char *host, int port)
+{
+	CLEANUP(freep) char *shown = reach_address(host, port);
+
+	return peers_is_asked(peers, shown);
+}
+
+char *peers_unknown_member(const struct peers *peers)
+{
+	const char *host = channel_unknown_member(peers->config.channel);
+
+	return host ? reach_join_argument(host, peers_port_at(peers, host)) : NULL;
+}
+
 bool peers_have_answered(const struct peers *peers)
 {
 	return peers->started &&

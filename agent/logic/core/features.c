@@ -16,6 +16,7 @@ static const char *const first_release[FEATURES] = {
 	[FEATURE_CIPHER_SUITES] = "0.5",
 	[FEATURE_PREFERENCES] = "0.5",
 	[FEATURE_FLOATING] = "0.8",
+	[FEATURE_REJOIN] = "0.8",
 };
 
 bool release_can(const char *version, enum feature feature)

@@ -22,6 +22,7 @@ enum feature {
 	FEATURE_PREFERENCES, /* as the leader, it rebalances by a noderange and by preferred managers */
 	FEATURE_PLAIN_PROBES, /* it does not count a connection without TLS as a joiner that was refused */
 	FEATURE_FLOATING, /* it shares which floating addresses it holds */
+	FEATURE_REJOIN,	  /* a join asks its server for the present endpoints of etcd */
 	FEATURES
 };
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "core/features.h"
 #include "findings/verdict.h"
 
 /* ---- this member ---- */
@@ -44,6 +45,7 @@ void decide_quorum(const struct facts *f, enum finding_id id, struct findings *l
 		return;
 	/* the sentence says already what to start, or that it is starting */
 	finding_set_remedy(finding, "If this persists, see the errors in collective show -v");
+	finding_take_command(finding);
 }
 
 void decide_trouble(const struct facts *f, enum finding_id id, struct findings *list)
@@ -117,10 +119,29 @@ void decide_no_leader(const struct facts *f, enum finding_id id, struct findings
 	findings_add_count(list, id, f->quorum && !f->removed && !f->behind && !f->leader, NULL);
 }
 
+/* Its agent runs, but has missed that this member joined, and finds no etcd. */
+static void offline_advise_join(
+	const struct facts *f, const struct member_facts *m, struct finding *finding)
+{
+	const char *server = f->depends.absent.join_at;
+
+	finding->returns = false;
+	if (release_can(m->version ? m->version : "", FEATURE_REJOIN))
+		finding_set_remedy(
+			finding, "On %s: collective join --if-needed %s", m->name, server);
+	else
+		finding_set_remedy(finding,
+			"On %s: collective invite %s%s | ssh %s /usr/bin/collective join %s "
+			"--discard -i -",
+			f->name, m->eligible ? "" : "-n ", m->name, m->name, server);
+}
+
 void decide_offline(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
+		const bool absent = f->quorum && text_eq(m->name, f->depends.absent.member);
+		const char *cause = "";
 		CLEANUP(freep) char *since = NULL;
 		CLEANUP(freep) char *detail = NULL;
 		struct finding *finding;
@@ -132,14 +153,21 @@ void decide_offline(const struct facts *f, enum finding_id id, struct findings *
 		if (m->since_text)
 			since = xasprintf(
 				" since %s%s", m->since_text, m->since ? "" : " or earlier");
-		detail = xasprintf(
-			"%s%s", since ? since : "", m->shut_down ? ": it was shut down" : "");
+		if (absent && f->depends.absent.join_at)
+			cause = ": its agent runs, but has missed a change of the members";
+		else if (m->shut_down)
+			cause = ": it was shut down";
+		detail = xasprintf("%s%s", since ? since : "", cause);
 		finding = findings_add(list, id, m->name, 0, *detail ? detail : NULL);
 		finding->returns = m->shut_down || m->holds_stop || m->draining;
 		if (finding->returns)
 			finding_set_remedy(finding, "Wait for it to come back, or start it");
-		if (!f->quorum || !text_eq(m->name, f->depends.absent.member))
+		if (!absent)
 			continue;
+		if (f->depends.absent.join_at) {
+			offline_advise_join(f, m, finding);
+			continue;
+		}
 		finding->returns = true;
 		finding_set_remedy(
 			finding, "Its agent is running; on %s: collective status", m->name);

@@ -38,6 +38,8 @@ struct neighbour_facts {
 struct absent_facts {
 	const char *member;
 	usec_t ahead; /* as above */
+	const char *
+		join_at; /* this member as the argument of a join, if the other does not know it; else NULL */
 };
 
 /* From this difference of two clocks on, the built-in etcd refuses new certificates (trust/etcd_ca.c). */

@@ -189,20 +189,17 @@ struct finding *findings_add(
 	return findings_add_named(list, id, member, n, detail, first);
 }
 
-struct finding *findings_add_error(
-	struct findings *list, enum finding_id id, const char *member, const char *error)
+void finding_take_command(struct finding *finding)
 {
 	static const char separator[] = "; run: ";
-	const char *end = error ? strstr(error, separator) : NULL;
-	CLEANUP(freep) char *cause = end ? xstrndup(error, (size_t)(end - error)) : NULL;
-	struct finding *finding = findings_add(list, id, member, 0, cause ? cause : error);
+	char *end = strstr(finding->text, separator);
 
 	if (!end)
-		return finding;
+		return;
 	free(finding->command);
 	finding->command = xstrdup(end + strlen(separator));
-	finding_set_remedy(finding, "On %s: %s", member, finding->command);
-	return finding;
+	finding_set_remedy(finding, "On %s: %s", finding->member, finding->command);
+	*end = '\0';
 }
 
 void finding_set_remedy(struct finding *finding, const char *fmt, ...)

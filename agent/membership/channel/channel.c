@@ -35,6 +35,11 @@
 #define FORWARDERS_MAX	16
 /* The end of a refusal, with the collective's id. Its epoch follows. */
 #define DELETED "it was deleted from the collective %s, epoch "
+/* The ends of the refusals of a member without a current registry. */
+#define NOT_LISTED "it was deleted, or has only just joined"
+#define NO_LIST	   "has not loaded the member list yet"
+/* Members with quorum try an offline member several times within this time. */
+#define UNKNOWN_MEMBER_KEPT (120 * USEC_PER_SEC)
 
 struct channel {
 	struct channel_config config;
@@ -47,6 +52,11 @@ struct channel {
 	struct err error;
 	usec_t error_at;
 	struct log_limit refusals;
+	struct {
+		char *address;
+		char key[PRIVKEY_HASH_LEN + 1];
+		usec_t until;
+	} unknown; /* see channel_unknown_member() */
 };
 
 struct peer {
@@ -551,6 +561,35 @@ static void channel_note_stranger(struct channel *channel, const struct stream *
 		log_warning("channel", "refused a connection %s", channel->error.text);
 }
 
+static void channel_note_unknown_member(struct channel *channel, struct stream *stream)
+{
+	const struct channel_config *config = &channel->config;
+	CLEANUP(freep) char *pem = NULL;
+	CLEANUP(freep) char *address = NULL;
+	struct err ignored;
+	int port;
+
+	if (!config->ops.trust || tls_peer_certificate(stream_tls(stream), &pem, NULL) < 0 ||
+		config->ops.trust(pem, &ignored, config->arg) < 0 ||
+		text_host_port(stream_peer(stream), &address, &port) < 0 ||
+		peer_key(stream, channel->unknown.key, NULL) < 0)
+		return;
+	free(channel->unknown.address);
+	channel->unknown.address = TAKE(address);
+	channel->unknown.until = loop_now(config->loop) + UNKNOWN_MEMBER_KEPT;
+}
+
+const char *channel_unknown_member(const struct channel *channel)
+{
+	const struct channel_config *config = &channel->config;
+	struct channel_member found;
+
+	if (loop_now(config->loop) >= channel->unknown.until ||
+		config->ops.find(NULL, channel->unknown.key, &found, config->arg))
+		return NULL;
+	return channel->unknown.address;
+}
+
 void channel_accept(struct channel *channel, struct stream *stream)
 {
 	struct channel_member member = {.name = ""};
@@ -568,16 +607,18 @@ void channel_accept(struct channel *channel, struct stream *stream)
 		return;
 	channel_note_stranger(channel, stream);
 	if (channel->config.ops.has_present_registry &&
-		channel->config.ops.has_present_registry(channel->config.arg))
+		channel->config.ops.has_present_registry(channel->config.arg)) {
 		err_set(&why, 0, "%s does not recognize this server as a member: " DELETED "%u",
 			channel->name, channel->collective, channel->config.epoch);
-	else if (channel->config.ops.has_registry(channel->config.arg))
-		err_set(&why, 0,
-			"%s does not recognize this server as a member: it was deleted, or has "
-			"only just joined",
-			channel->name);
-	else
-		err_set(&why, 0, "%s has not loaded the member list yet", channel->name);
+	} else {
+		channel_note_unknown_member(channel, stream);
+		if (channel->config.ops.has_registry(channel->config.arg))
+			err_set(&why, 0,
+				"%s does not recognize this server as a member: " NOT_LISTED,
+				channel->name);
+		else
+			err_set(&why, 0, "%s " NO_LIST, channel->name);
+	}
 	link_refuse(peer->connection, -EACCES, why.text);
 }
 
@@ -591,6 +632,11 @@ bool channel_says_deleted(const struct channel *channel, int rc, const char *why
 
 	return found && num_u64(found + strlen(words), &epoch) == 0 &&
 	       epoch >= channel->config.epoch;
+}
+
+bool channel_says_unknown(int rc, const char *why)
+{
+	return rc == -ECONNABORTED && (strstr(why, NOT_LISTED) || strstr(why, NO_LIST));
 }
 
 void channel_members_changed(struct channel *channel)
@@ -665,6 +711,7 @@ void channel_free(struct channel *channel)
 	forward_free_all(&channel->forwards);
 	json_free(channel->failed);
 	json_free(channel->hello);
+	free(channel->unknown.address);
 	free(channel->name);
 	free(channel->collective);
 	free(channel);

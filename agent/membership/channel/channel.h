@@ -86,6 +86,12 @@ void channel_accept(struct channel *channel, struct stream *stream);
 void channel_members_changed(struct channel *channel);
 /* rc and why: of a stream that has ended. True: the other member is certain that this one was deleted. */
 bool channel_says_deleted(const struct channel *channel, int rc, const char *why);
+/* True: the other side has refused this member because it has no current registry, and its last one lacks this member. */
+bool channel_says_unknown(int rc, const char *why);
+/* Returns the address of a server that has lately connected with a certificate of the collective, while this member had no
+ * current registry, and that its last one lacks. NULL: there is none. A deleted member has such a certificate, too, so
+ * only an administrator may decide to trust it. */
+const char *channel_unknown_member(const struct channel *channel);
 
 /* Opens a stream to the member. It can be used at once; if the member can't be reached, its `closed` is called with the
  * reason, after CHANNEL_TIMEOUT at the latest. Fails if there is no such member. */

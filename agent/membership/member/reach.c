@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "enroll/server.h"
+#include "findings/findings.h"
 #include "identity/address.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -296,4 +297,12 @@ bool reach_is_loopback(const char *host)
 char *reach_address(const char *host, int port)
 {
 	return xasprintf(strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);
+}
+
+char *reach_join_argument(const char *host, int port)
+{
+	CLEANUP(freep)
+	char *server = port == ENROLL_PORT ? xstrdup(host) : reach_address(host, port);
+
+	return findings_quote(server);
 }

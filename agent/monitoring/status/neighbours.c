@@ -72,6 +72,7 @@ struct neighbours {
 		unsigned turn;
 		usec_t asked, ahead;
 		bool answers;
+		char *join_at; /* see struct absent_facts */
 	} absent;
 };
 
@@ -210,12 +211,14 @@ static void neighbours_compare_clock(usec_t *known, usec_t asked, const json *he
 		*known = ahead;
 }
 
-static void neighbours_on_absent_probed(
-	int rc, const char *why UNUSED, const json *hello, void *arg)
+static void neighbours_on_absent_probed(int rc, const char *why, const json *hello, void *arg)
 {
 	struct neighbours *n = arg;
 
-	n->absent.answers = rc == 0;
+	free(TAKE(n->absent.join_at));
+	if (channel_says_unknown(rc, why) && member_quorum(n->parts->member) && n->rt->address)
+		n->absent.join_at = reach_join_argument(n->rt->address, n->rt->conf->member.port);
+	n->absent.answers = rc == 0 || n->absent.join_at;
 	neighbours_compare_clock(&n->absent.ahead, n->absent.asked, hello);
 	loop_timer_after(n->absent.timer, 2 * AGAIN);
 }
@@ -450,7 +453,8 @@ void neighbours_facts(struct neighbours *n, struct dependencies *ret)
 		(!neighbours_is_pair(n) || strcmp(self, next) < 0))
 		ret->neighbour = n->next;
 	if (n->absent.answers)
-		ret->absent = (struct absent_facts){n->absent.member, n->absent.ahead};
+		ret->absent =
+			(struct absent_facts){n->absent.member, n->absent.ahead, n->absent.join_at};
 }
 
 bool neighbours_refresh(struct neighbours *n, usec_t since)
@@ -500,6 +504,7 @@ void neighbours_free(struct neighbours *n)
 	free(n->unreached);
 	channel_probe_cancel(n->parts->channel, n);
 	loop_timer_free(n->absent.timer);
+	free(n->absent.join_at);
 	for (size_t i = 0; i < PORTS; i++) {
 		channel_probe_cancel(n->parts->channel, &n->targets[i]);
 		reach_free(n->targets[i].reach);

@@ -64,6 +64,7 @@ struct command {
 	/* What ends it early, and what it excludes. An operation changes these as it proceeds. */
 	bool ends_with_client;	/* the client goes away */
 	bool ends_with_member;	/* the membership changes; that also ends every wait */
+	bool awaits_restart;	/* but not its command_wait(), which is for the next membership */
 	bool endless;		/* the agent stops, because it waits for others */
 	const char *stop_error; /* its error then */
 	bool exclusive;		/* commands_busy() is true */

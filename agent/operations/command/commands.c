@@ -291,7 +291,8 @@ void commands_drop(struct commands *c, const char *why)
 	struct command *cmd, *tmp;
 
 	list_foreach_safe (cmd, tmp, &c->list, link) {
-		if (cmd->ends_with_member || cmd->ready || list_linked(&cmd->disk.link))
+		if (cmd->ends_with_member || (cmd->ready && !cmd->awaits_restart) ||
+			list_linked(&cmd->disk.link))
 			command_fail(cmd, why);
 	}
 	restore_free(c->restore);

@@ -1,6 +1,9 @@
 /*
  * join: member/joiner.h redeems the invitation and installs the bundle. Then the agent becomes a member and waits some
  * seconds until it is active, so that a `collective show` right after the join lists it.
+ *
+ * A member without quorum first asks the named server for its bundle. If both are of one collective, and this one was only
+ * off while the voters were replaced, it becomes active again without an invitation, and has no nodes of its own to lose.
  */
 #include "config.h"
 #include "command/command.h"
@@ -12,6 +15,7 @@
 
 #include "command/env.h"
 #include "join/join_listener.h"
+#include "local/peering.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -27,10 +31,13 @@
 #include "io/loop.h"
 #include "member/joiner.h"
 #include "member/member.h"
+#include "member/reach.h"
+#include "peers/peers.h"
 #include "supervisor/installed.h"
 
 #define JOINED_LIMIT (8 * USEC_PER_SEC)
-#define SILENT_WAIT  (2 * USEC_PER_SEC) /* a longer one is reported */
+#define RETURN_LIMIT (20 * USEC_PER_SEC) /* from a later bundle until this member is active */
+#define SILENT_WAIT  (2 * USEC_PER_SEC)	 /* a longer one is reported */
 
 struct join {
 	struct command *cmd;
@@ -39,6 +46,7 @@ struct join {
 	bool begun;		    /* join_begin() was called */
 	const char *server, *token; /* of the message; token NULL: if_needed, and none was given */
 	struct installed *etcd; /* the etcd that is installed on this server; NULL: not needed */
+	usec_t searched_at;	/* when the server was asked for its bundle; 0: it was not */
 	bool made_certificate;
 	bool claimed;		   /* the other voters may count this server as leaving */
 	bool installs;		   /* the files of the other collective; then it does leave */
@@ -371,6 +379,40 @@ static void join_waits_to_leave(struct command *cmd)
 	join_waits(what, cmd);
 }
 
+/* ---- a member that has lost track of its collective ---- */
+
+static bool join_has_found_collective(const struct command *cmd)
+{
+	usec_t searched_at = join_of(cmd)->searched_at;
+
+	return searched_at && peering_bundle_taken_at(cmd->env->peering) >= searched_at;
+}
+
+/* True: the server's answer is awaited, or that this member becomes active with it. */
+static bool join_searches_collective(struct command *cmd)
+{
+	const struct command_env *env = cmd->env;
+	struct peers *peers = env->parts->peers;
+	struct join *join = join_of(cmd);
+	usec_t now = loop_now(env->rt->loop);
+	CLEANUP(freep) char *host = NULL;
+	int port = reach_inviter_port(join->server);
+
+	if (join_has_found_collective(cmd))
+		return !member_settled(env->parts->member) &&
+		       now < peering_bundle_taken_at(env->peering) + RETURN_LIMIT;
+	if (!peers || !peering_silent_since(env->peering) ||
+		text_host_port(join->server, &host, &port) < 0)
+		return false;
+	if (!join->searched_at) {
+		join->searched_at = now;
+		/* A bundle with other keys or another epoch restarts the member. */
+		cmd->awaits_restart = true;
+		peers_search_at(peers, host, port);
+	}
+	return peers_is_searching_at(peers, host, port);
+}
+
 /* ---- a join that was done before ---- */
 
 static bool join_is_host_of(const char *longer, const char *name)
@@ -444,8 +486,15 @@ static void join_free(struct command *cmd, bool late)
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
-	if (leaves && !late && (done || cmd->if_needed) && join_may_be_deleted(cmd)) {
+	if (leaves && !late &&
+		(join_searches_collective(cmd) ||
+			((done || cmd->if_needed) && join_may_be_deleted(cmd)))) {
 		join_waits("this server to become active", cmd);
+		return;
+	}
+	if (leaves && join_has_found_collective(cmd) && member_active(cmd->env->parts->member) &&
+		(done || !join_of(cmd)->token)) {
+		command_reply(cmd, command_status_json("Success"));
 		return;
 	}
 	if (done) {
@@ -465,7 +514,7 @@ static void join_free(struct command *cmd, bool late)
 		return;
 	}
 	command_waited(cmd);
-	cmd->ends_with_client = cmd->endless = false;
+	cmd->ends_with_client = cmd->endless = cmd->awaits_restart = false;
 	if (leaves && leaving_check(cmd->env, &err) < 0)
 		join_failed(cmd, err.text);
 	else if (!join_keeps_nodes(cmd, cmd->message))

@@ -5,12 +5,15 @@ import base64
 import hashlib
 import json
 import os
+import shlex
 import shutil
 import subprocess
 
 import pytest
 
+from harness.findings import wait_finding
 from harness.load import judge_clusters
+from harness.networks import Namespaces
 from harness.wait import holds_for, wait_until
 
 
@@ -95,6 +98,43 @@ def test_a_deleted_server_with_old_files_hears_that_it_was_deleted(new_site):
     wait_until(lambda: "it was deleted" in mgt3.raw_show(True)["channel"].get("error", ""), 20, "mgt3 to be refused")
     holds_for(lambda: field(mgt3, "revision") == ["1"], 2, "it gets no bundle")
     site.settled([mgt1, mgt2])
+
+
+@pytest.mark.takes(35)
+@pytest.mark.parametrize("way", ["as-printed", "reinstalled-after-rekey", "with-invitation"])
+@pytest.mark.usefixtures("short_leases")
+def test_a_service_node_that_was_off_while_all_heads_were_replaced(new_site, way):
+    site = new_site(network=Namespaces(), confluent=None)
+    mgt1, = site.collective(1)
+    with site.set_up():
+        sn1 = site.add(mgt1, "sn1", "-n")
+        mgt1.run("nodedefine n1")
+        wait_until(lambda: sn1.run("nodelist") == "n1\n", 20, "sn1 to have the node")
+        site.saved([sn1])
+        sn1.power_off()
+        mgt2 = site.add(mgt1, "mgt2")
+    site.wait_voters(1, 1)
+    mgt1.term()
+    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, 60, "mgt1 to be deleted")
+    wait_until(lambda: site.voters() == ({"mgt2"}, set()), 60, "mgt2 to be the only voter")
+    mgt1.power_off()
+    wait_until(lambda: mgt2.run("nodedefine n2"), 30, "mgt2 to go on alone")
+    if way == "reinstalled-after-rekey":
+        assert mgt2.collective("rekey").rc == 0
+        sn1.reinstall()
+    sn1.power_on(wait=False)
+
+    remedy = f"On sn1: collective join --if-needed {mgt2.host.ip}"
+    wait_until(lambda: wait_finding(mgt2, "offline", "sn1")["remedy"] == remedy, 60, "the remedy on the head")
+    wait_until(lambda: wait_finding(sn1, "quorum")["remedy"] == remedy, 60, "the remedy on the service node")
+    if way == "with-invitation":
+        answer = sn1.join(mgt2, mgt2.invite("sn1", "-n"))
+    else:
+        answer = sn1.collective(*shlex.split(remedy)[3:])
+    assert (answer.rc, answer.out) == (0, "Success\n"), answer
+    site.settled([mgt2, sn1])
+    wait_until(lambda: sn1.run("nodelist") == "n1\nn2\n", 20, "sn1 to have the present nodes")
+    assert "sn1 (nonvoting)" in mgt2.collective("show").out
 
 
 def forget_the_old_members(member):
