@@ -122,9 +122,9 @@ class Server(Machine):
         return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
                 [f"--directory={root}", *binds, f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
 
-    def session(self):
+    def session(self, timeout=60):
         """At the socket that commands use."""
-        return Session(f"/proc/{self._first_process()}/root/run/confluent/api.sock", 60)
+        return Session(f"/proc/{self._first_process()}/root/run/confluent/api.sock", timeout)
 
     def request(self, operation, path, parameters=None):
         """The frames of an answer without an error."""

@@ -1,9 +1,9 @@
 """An administrator who reads the status, follows its remedies, and knows nothing of what has happened."""
 
 import collections
+import contextlib
 import json
 import re
-import subprocess
 import time
 
 from ..installer import together
@@ -34,10 +34,12 @@ WORDS = {
 
 def status(server):
     """The answer of `collective status --json`. If there is none, the command's error is the finding."""
-    try:
-        _, out, err = server.boot.ask("collective", "status", "--json", timeout=30)
-    except subprocess.TimeoutExpired:
-        out, err = "", "collective status hangs"
+    # The socket answers the same, for a fraction of the processor time.
+    with contextlib.suppress(OSError, KeyError), server.boot.session(timeout=5) as session:
+        answer = session.collective(operation="status")
+        if "verdict" in answer:
+            return answer
+    _, out, err = server.boot.ask("collective", "status", "--json")
     if out:
         return json.loads(out)
     finding = {"id": "no_answer", "level": "critical", "member": server.name, "text": err.strip(), "remedy": ""}

@@ -96,7 +96,7 @@ def _(room, _server, _chance):
         room.join(new, inviter)
         new.initialize()
         inviter.boot.type(f"collective delete {old} && {room.assignment()}")
-        inviter.boot.type("collective status --wait --ignore offline,no_other_candidate")
+        inviter.boot.type(f"collective status --wait --ignore offline --timeout {administrator.RECOVERY}")
     room.service_node.power_on()
     yield
 

@@ -133,7 +133,7 @@ class MachineRoom(Room):
         boot.type(f"nodegroupdefine compute console.method=ipmi hardwaremanagement.method=ipmi bmc={{node}}-bmc "
                   f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD}")
         boot.type(f"nodedefine {','.join(NODES)} groups=compute && nodedefine probe")
-        boot.type("nodedefine boots[1:4] deployment.apiarmed=continuous deployment.pendingprofile=tiny")
+        boot.type("nodedefine boots[1:4] deployment.apiarmed=continuous deployment.profile=tiny")
         boot.request("create", "/users/", {"name": USER, "role": "Administrator", "password": PASSWORD})
         boot.type(self.assignment())
 

@@ -25,10 +25,6 @@ TIMEOUT = 20
 FAILURES = OSError, AssertionError, IndexError, http.client.HTTPException
 
 
-def session_at(boot, timeout=TIMEOUT):
-    return Session(str(boot.path("/run/confluent/api.sock")), timeout)
-
-
 def unanswered(frames):
     """The nodes whose power state is not in this answer, and the errors."""
     errors = dict.fromkeys(NODES, "no answer")
@@ -38,7 +34,7 @@ def unanswered(frames):
 
 
 def power(room, server):
-    with session_at(server.boot) as session:
+    with server.boot.session(TIMEOUT) as session:
         return unanswered(session.ask(*POWER))
 
 
@@ -58,7 +54,7 @@ def remote_power(room, server):
 def console(room, server):
     """It is one that the next member manages while all is well."""
     node = NODES[2 * (room.members.index(server) + 1) % len(NODES)]
-    with session_at(server.boot, NO_WAIT) as session:
+    with server.boot.session(NO_WAIT) as session:
         session.send({"operation": "start", "path": f"/nodes/{node}/console/session"})
         if CONFLUENT:
             answers_in_upper_case(session)
@@ -131,7 +127,7 @@ class Ledger(threading.Thread):
 
     def run(self):
         for turn in itertools.count():
-            if self.ended.wait(1.5):
+            if self.ended.wait(2.5):
                 return
             with contextlib.suppress(*FAILURES):
                 running = self.room.running
@@ -141,7 +137,7 @@ class Ledger(threading.Thread):
     def write(self, _, server):
         name, boot = f"custom.w{next(self.numbers)}", server.boot
         assert boot, "it is off"
-        with session_at(boot, NO_WAIT) as session:
+        with boot.session(NO_WAIT) as session:
             frames = session.ask("update", "/nodes/probe/attributes/current", {name: server.name})
         assert not any("error" in frame for frame in frames), frames
         self.acknowledged[name] = time.monotonic()
