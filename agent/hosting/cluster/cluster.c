@@ -210,12 +210,14 @@ static void cluster_note_reason(struct cluster *c)
 
 static void cluster_look(struct cluster *c)
 {
+	bool waits = !peers_have_answered(c->config.peers) || cluster_host_is_starting(c->host);
+
 	cluster_read_members(c);
 	cluster_list_for_health(c);
 	cluster_follow_hosts(c);
 	c->looked_at = loop_now(c->config.rt->loop);
 	c->busy_polls++;
-	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
+	loop_timer_after(c->look, waits ? SOON : PERIOD);
 	if (c->opening.timer)
 		return;
 	cluster_host_update(c->host, &c->members);
@@ -386,6 +388,11 @@ void cluster_state(const struct cluster *c, struct peers_state *ret)
 	}
 }
 
+bool cluster_is_archiving(const struct cluster *c)
+{
+	return cluster_host_is_archiving(c->host);
+}
+
 bool cluster_etcd_runs(const struct cluster *c)
 {
 	struct local_etcd_facts facts;
@@ -439,6 +446,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
 		.rt = config->rt,
 		.member = config->member,
 		.local = config->local,
+		.health = health_table(config->health),
 		.peers = config->peers,
 		.changed = cluster_on_changed,
 		.arg = c,

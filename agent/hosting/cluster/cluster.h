@@ -70,6 +70,8 @@ const char *cluster_waits_for(const struct cluster *cluster);
 const struct snapshots *cluster_snapshots(const struct cluster *cluster);
 /* At which this server's etcd listens, or a new one would. */
 const char *cluster_address(const struct cluster *cluster);
+/* See cluster_host_is_archiving(). */
+bool cluster_is_archiving(const struct cluster *cluster);
 bool cluster_etcd_runs(const struct cluster *cluster);
 /* What is wrong with this server's etcd; "": nothing. */
 const char *cluster_trouble(const struct cluster *cluster);

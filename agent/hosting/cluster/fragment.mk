@@ -12,6 +12,7 @@ agent_libagent_a_SOURCES += \
 	%D%/host_address.c %D%/host_address.h \
 	%D%/host_attempts.c %D%/host_attempts.h \
 	%D%/host_record.c %D%/host_record.h \
+	%D%/host_repair.c %D%/host_repair.h \
 	%D%/host_setup.c %D%/host_setup.h \
 	%D%/host_trouble.c %D%/host_trouble.h \
 	%D%/hosts.c %D%/hosts.h \

@@ -17,6 +17,7 @@
 #include "cluster/host_address.h"
 #include "cluster/host_attempts.h"
 #include "cluster/host_record.h"
+#include "cluster/host_repair.h"
 #include "cluster/host_setup.h"
 #include "cluster/local.h"
 #include "cluster/versions.h"
@@ -24,6 +25,7 @@
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/voters.h"
+#include "etcd/health.h"
 #include "identity/identity.h"
 #include "identity/own_address.h"
 #include "io/clock.h"
@@ -36,6 +38,11 @@
 #define RETRY_FAILED   (60 * USEC_PER_SEC) /* when the supervisor has given up */
 /* So long without quorum, an etcd with outdated settings is restarted without asking anybody. */
 #define OUTDATED_PATIENCE (10 * USEC_PER_SEC)
+/* A majority that works responds within this time. One that lacks this voter must not wait for longer. */
+#define MAJORITY_TIMEOUT (2 * USEC_PER_SEC)
+
+/* What becomes of this server's data while its member is on hold, because etcd was rolled back. */
+enum hold_verdict { HOLD_UNDECIDED, HOLD_KEEP, HOLD_ARCHIVE };
 
 struct cluster_host {
 	struct cluster_host_config config;
@@ -44,6 +51,12 @@ struct cluster_host {
 	struct address_probe *probe;
 	struct host_setup setup;
 	struct host_attempts attempts;
+	struct host_repair repair;
+	enum host_repair_step repair_step;
+	enum hold_verdict hold;
+	struct etcd_health_request *round; /* decides `hold` */
+	usec_t held_at; /* when the first such round was requested; 0: none was */
+	usec_t created_at;
 	struct etcd_versions versions;	    /* of etcd's members */
 	bool trial;			    /* what local_etcd_setup.trial should be */
 	struct etcd_members_record members; /* as they were at the last look */
@@ -135,6 +148,80 @@ static void cluster_host_set_aside(struct cluster_host *h)
 		cluster_host_on_done(rc, err.text, h);
 }
 
+/* ---- data of another history, and an etcd that hangs ---- */
+
+static struct host_repair_view cluster_host_repair_view(const struct cluster_host *h)
+{
+	const struct cluster_host_config *c = &h->config;
+	struct host_repair_view view = {
+		.id = h->id,
+		.process = supervisor_status(local_etcd_supervisor(c->local)),
+		.connected = h->address.here && member_quorum(c->member),
+		.timeout = c->rt->conf->etcd.replace_after / 2,
+		.now = loop_now(c->rt->loop),
+	};
+
+	view.members = etcd_health_members(c->health, &view.n);
+	return view;
+}
+
+static void cluster_host_on_polled(const char *why UNUSED, void *arg)
+{
+	struct cluster_host *h = arg;
+	const struct host_repair_view view = cluster_host_repair_view(h);
+
+	h->round = NULL;
+	if (!server_verdict_is_pending(
+		    &etcd_health_find(h->config.health, h->id)->verdict, h->held_at))
+		h->hold = host_repair_is_outvoted(&view) ? HOLD_ARCHIVE : HOLD_KEEP;
+	h->config.changed(h->config.arg);
+}
+
+/* Raft never takes back what was committed, so data from before a rollback would mix both histories, or never serve again.
+ * A learner's data are always of that kind. A voter's are if the others work without it; otherwise it was rolled back with
+ * them. That is decided once, because nobody replaces a voter while all members are on hold. Archived data remain for a
+ * rescue, and after `collective adopt` the member is replaced like any that has lost them. */
+static void cluster_host_decide_hold(struct cluster_host *h, const struct voters_member *own)
+{
+	if (h->hold != HOLD_UNDECIDED || h->round)
+		return;
+	if (!h->held_at)
+		h->held_at = loop_now(h->config.rt->loop);
+	if (own->learner)
+		h->hold = HOLD_ARCHIVE;
+	else
+		h->round = etcd_health_request(
+			h->config.health, ETCD_ROUND_BRIEF, cluster_host_on_polled, h);
+}
+
+bool cluster_host_is_archiving(const struct cluster_host *h)
+{
+	struct local_etcd_facts facts;
+
+	local_etcd_facts(h->config.local, &facts);
+	return member_held(h->config.member) && h->id && facts.data && !h->address.held &&
+	       h->hold != HOLD_KEEP;
+}
+
+bool cluster_host_is_starting(const struct cluster_host *h)
+{
+	return member_starting(h->config.member) &&
+	       loop_now(h->config.rt->loop) - h->created_at < MAJORITY_TIMEOUT;
+}
+
+/* True: the other voters may have been rolled back. With its higher term this etcd could become their leader, and stop all
+ * writes. If they have a majority, it is not missed until the member has compared their data with its cache. */
+static bool cluster_host_awaits_comparison(const struct cluster_host *h)
+{
+	struct member *member = h->config.member;
+
+	if (member_held(member))
+		return cluster_host_is_archiving(h);
+	if (member_quorum(member))
+		return replica_age(member_replica(member)) != 0;
+	return cluster_host_is_starting(h);
+}
+
 /* ---- an etcd that runs ---- */
 
 /* The leader has chosen this server's etcd as the one to be restarted now. */
@@ -180,6 +267,10 @@ static void cluster_host_keep(
 	} else if (current && cluster_host_is_chosen(h, facts->run)) {
 		log_info("etcd", "restarting etcd with version %s", facts->process->installed);
 		cluster_host_run(h, LOCAL_ETCD_RESTART);
+	} else if (h->repair_step == HOST_REPAIR_RESTART) {
+		log_warning("etcd", "restarting etcd because it makes no progress");
+		h->repair.restarted = facts->process->since;
+		cluster_host_run(h, LOCAL_ETCD_RESTART);
 	} else if (cluster_host_is_outdated(h, facts)) {
 		log_info("etcd", "restarting etcd because its settings have changed");
 		cluster_host_run(h, LOCAL_ETCD_DATA);
@@ -209,6 +300,8 @@ static void cluster_host_start(struct cluster_host *h, const struct local_etcd_f
 	/* After a rescue two servers that return together would otherwise revive the etcd that was given up. The
 	 * supervisor waits for this order when the server has been started. */
 	if (h->config.peers && !peers_have_answered(h->config.peers))
+		return;
+	if (cluster_host_awaits_comparison(h))
 		return;
 	cluster_host_run(h, LOCAL_ETCD_DATA);
 }
@@ -289,9 +382,9 @@ static enum voters_own cluster_host_decide(
 		snprintf(list[i].url, sizeof(list[i].url), "%s", m->peer);
 	}
 	what = voters_decide_own(&view, &place);
-	/* The voter was rolled back. Raft never takes back what a learner has committed, so this one would mix both histories.
-	 * Its archived data remain for a rescue; after `collective adopt` it is replaced like any that has lost them. */
-	if (member_held(c->member) && place != VOTERS_NOWHERE && list[place].learner)
+	if (member_held(c->member) && place != VOTERS_NOWHERE)
+		cluster_host_decide_hold(h, &list[place]);
+	if (h->hold == HOLD_ARCHIVE)
 		what = VOTERS_OWN_LEAVE;
 	if (member_has_left(c->member)) {
 		what = cluster_host_may_leave(h, facts->process) ? VOTERS_OWN_LEAVE
@@ -302,6 +395,20 @@ static enum voters_own cluster_host_decide(
 	}
 	h->id = place == VOTERS_NOWHERE ? 0 : list[place].id;
 	return what;
+}
+
+/* Returns what is to be done in place of `what`. */
+static enum voters_own cluster_host_decide_repair(struct cluster_host *h, enum voters_own what)
+{
+	const struct host_repair_view view = cluster_host_repair_view(h);
+	enum host_repair_step step = host_repair_decide(&h->repair, &view);
+	bool replace = step == HOST_REPAIR_REPLACE && what == VOTERS_OWN_KEEP;
+
+	if (replace && step != h->repair_step)
+		log_warning("etcd", "etcd on this server can't follow the other voters, so it is "
+				    "replaced by a new one");
+	h->repair_step = step;
+	return replace ? VOTERS_OWN_LOST : what;
 }
 
 /* Only another member with an empty folder helps. etcd/members may lag behind an etcd that has heard of its removal; then
@@ -430,6 +537,7 @@ void cluster_host_update(struct cluster_host *h, const struct etcd_members_recor
 		return;
 	}
 	what = cluster_host_decide(h, &facts, current);
+	what = cluster_host_decide_repair(h, what);
 	h->versions = cluster_versions(member_replica(c->member), members);
 	cluster_host_count_attempts(h, &facts, cluster_host_has_lost(what, facts.process), now);
 	const struct host_record_view view = {
@@ -529,7 +637,7 @@ struct cluster_host *cluster_host_new(const struct cluster_host_config *config)
 		facts.data && text_eq(facts.files->owner, owner) ? facts.files->setup : "");
 	h->probe = address_probe_new(&h->config);
 	h->record = host_record_new(config);
-	h->quorum_at = loop_now(config->rt->loop);
+	h->quorum_at = h->created_at = loop_now(config->rt->loop);
 	/* the leader has to know which etcd is installed here */
 	supervisor_look(local_etcd_supervisor(config->local));
 	return h;
@@ -540,6 +648,7 @@ void cluster_host_free(struct cluster_host *h)
 	if (!h)
 		return;
 	local_etcd_forget(h->config.local);
+	etcd_health_cancel(h->round);
 	address_probe_free(h->probe);
 	host_record_free(h->record);
 	host_setup_done(&h->setup);

@@ -12,6 +12,7 @@
 #include "record/etcd_records.h"
 
 struct cluster_host;
+struct etcd_health;
 struct host_address;
 struct local_etcd;
 struct member;
@@ -21,6 +22,7 @@ struct cluster_host_config {
 	const struct runtime *rt;
 	struct member *member;
 	struct local_etcd *local;
+	struct etcd_health *health;
 	struct peers *peers;	    /* NULL: there are none to ask */
 	void (*changed)(void *arg); /* call cluster_host_update() */
 	void *arg;
@@ -33,6 +35,10 @@ void cluster_host_free(struct cluster_host *host);
 void cluster_host_update(struct cluster_host *host, const struct etcd_members_record *members);
 /* The error, with its remedy, if this server is the only voter and its data folder is empty; else "". */
 const char *cluster_host_no_data(const struct cluster_host *host);
+/* True: the member is on hold, and etcd's data on this server are to be archived, or that is not decided yet. */
+bool cluster_host_is_archiving(const struct cluster_host *host);
+/* True: the start of etcd waits for the first response of the other voters. Update again soon. */
+bool cluster_host_is_starting(const struct cluster_host *host);
 const struct host_address *cluster_host_address(const struct cluster_host *host);
 /* Restarts etcd at own_address_for_joiner(). done is called once, from the loop; -ETIMEDOUT: it does not answer yet. */
 void cluster_host_open(struct cluster_host *host, const char *reached,

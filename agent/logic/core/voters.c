@@ -549,7 +549,8 @@ static const char *voters_fault_of(const struct voters_picture *p, const struct 
 		return "this server can't run etcd any more";
 	if (p->target >= 3)
 		return "it has been away too long, and others can take its place";
-	/* With fewer servers it stays: when it returns, any two of the three are enough. */
+	/* With fewer servers it stays: when it returns, any two of the three are enough. A server whose etcd
+	 * hangs reports its data as lost (cluster/host_repair.h). */
 	return p->voters % 2 == 0 ? "it has been away too long" : NULL;
 }
 

@@ -28,7 +28,6 @@
 #include "member/etcd_access.h"
 #include "member/member.h"
 #include "member/registry.h"
-#include "peers/peers_state.h"
 #include "record/orders.h"
 
 #define ADOPT_LIMIT  (20 * USEC_PER_SEC)
@@ -101,15 +100,13 @@ static void adopt_go(struct command *cmd)
 		command_status(cmd, "Accepted etcd as it is now");
 }
 
-/* A member on hold archives the data of its learner, which are of the former history. The hold must last until then. */
-static bool adopt_awaits_learner(const struct member_parts *parts)
+/* A member on hold archives the data of its etcd if they are of the former history. The hold must last until then. */
+static bool adopt_awaits_archive(const struct member_parts *parts)
 {
-	struct peers_state etcd = {.version = ""};
-
 	if (!parts->cluster || !member_held(parts->member))
 		return false;
-	cluster_state(parts->cluster, &etcd);
-	return replica_loading(member_replica(parts->member)) || (etcd.learner && etcd.data);
+	return replica_loading(member_replica(parts->member)) ||
+	       cluster_is_archiving(parts->cluster);
 }
 
 static void adopt_ready(struct command *cmd, bool late UNUSED)
@@ -120,7 +117,7 @@ static void adopt_ready(struct command *cmd, bool late UNUSED)
 		command_fail(cmd, COMMANDS_MEMBERSHIP_CHANGED);
 	} else if (commands_busy(cmd->commands)) {
 		command_fail(cmd, COMMANDS_BUSY);
-	} else if (!adopt_awaits_learner(cmd->env->parts)) {
+	} else if (!adopt_awaits_archive(cmd->env->parts)) {
 		command_waited(cmd);
 		command_when_written(cmd, adopt_go);
 	} else if (loop_now(cmd->env->rt->loop) >= *deadline) {

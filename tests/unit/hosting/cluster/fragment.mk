@@ -1,5 +1,6 @@
 UNIT_TESTS += %D%/test_controller %D%/test_disk_speed %D%/test_health %D%/test_host %D%/test_host_address \
-	%D%/test_host_attempts %D%/test_host_trouble %D%/test_local %D%/test_reach %D%/test_revoked
+	%D%/test_host_attempts %D%/test_host_repair %D%/test_host_trouble %D%/test_local %D%/test_reach \
+	%D%/test_revoked
 %C%_test_controller_SOURCES = %D%/test_controller.c %D%/cluster_world.c %D%/cluster_world_fakes.c \
 	%D%/cluster_world.h
 %C%_test_health_SOURCES = %D%/test_health.c %D%/cluster_world.c %D%/cluster_world_fakes.c \

@@ -19,6 +19,7 @@
 #include "cluster/versions.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
+#include "etcd/health.h"
 #include "identity/identity.h"
 #include "identity/own_address.h"
 #include "io/clock.h"
@@ -34,7 +35,7 @@
 static struct supervisor_status process;
 static struct local_etcd_facts facts;
 static struct cluster_files_facts files;
-static bool quorum, current, has_left;
+static bool quorum, current, has_left, held;
 static const char *state; /* of the member */
 static char did[32];	  /* the last operation; "": none was begun */
 static struct local_etcd_setup used;
@@ -126,6 +127,38 @@ void aside_sweep(struct worker *worker UNUSED, const char *etcd_dir UNUSED, usec
 {
 }
 
+/* ---- the polls of the voters ---- */
+
+static struct etcd_seen seen[ETCD_MEMBERS_MAX]; /* in the order of `members` */
+static etcd_health_fn *polled;			/* NULL: no round was requested */
+
+const struct etcd_seen *etcd_health_members(const struct etcd_health *health UNUSED, size_t *ret_n)
+{
+	for (size_t i = 0; i < members.n; i++) {
+		seen[i].listed.id = members.at[i].id;
+		seen[i].listed.learner = members.at[i].learner;
+	}
+	*ret_n = members.n;
+	return seen;
+}
+
+const struct etcd_seen *etcd_health_find(
+	const struct etcd_health *health UNUSED, uint64_t id UNUSED)
+{
+	return &seen[members.n - 1];
+}
+
+struct etcd_health_request *etcd_health_request(struct etcd_health *health UNUSED,
+	enum etcd_round kind UNUSED, etcd_health_fn *done, void *arg UNUSED)
+{
+	polled = done;
+	return (void *)&polled;
+}
+
+void etcd_health_cancel(struct etcd_health_request *request UNUSED)
+{
+}
+
 /* ---- the member ---- */
 
 bool member_quorum(const struct member *m UNUSED)
@@ -135,7 +168,7 @@ bool member_quorum(const struct member *m UNUSED)
 
 bool member_held(const struct member *m UNUSED)
 {
-	return false;
+	return held;
 }
 
 bool member_has_left(const struct member *m UNUSED)
@@ -305,7 +338,9 @@ static void set_up(void)
 	files = (struct cluster_files_facts){.owner = nothing, .from = nothing, .setup = nothing};
 	facts = (struct local_etcd_facts){.files = &files, .setup = "", .process = &process};
 	quorum = current = true;
-	has_left = false;
+	has_left = held = false;
+	memset(seen, 0, sizeof(seen));
+	polled = NULL;
 	fake_kernel_reset("10.0.0.1");
 	state = "active";
 	result = 0;
@@ -447,6 +482,91 @@ START_TEST(the_leader_is_told_which_data_are_lost)
 	process.damaged = false;
 	process.state = SUPERVISOR_REMOVED;
 	ck_assert_str_eq(look(), "");
+	ck_assert(lost == OWN);
+}
+END_TEST
+
+/* This server's voter has data and does not answer, and two others work. */
+static void list_three_voters(void)
+{
+	list(0x3f, "mgt3", "https://10.0.0.3:13003", false, true);
+	list(OWN, "mgt1", "https://10.0.0.1:13003", false, true);
+	seen[0].verdict.state = seen[1].verdict.state = SERVER_WORKS;
+	seen[2].verdict.state = SERVER_DOWN;
+	facts.id = OWN;
+	facts.data = true;
+	files.setup = (char *)"10.0.0.1 13002 13003";
+}
+
+START_TEST(a_voter_starts_after_a_running_majority_was_compared)
+{
+	list_three_voters();
+	state = "starting";
+	quorum = current = false;
+	ck_assert_str_eq(look(), "");
+	pass(2 * USEC_PER_SEC); /* there is no majority without it */
+	ck_assert_str_eq(look(), "start");
+	state = "registering";
+	quorum = true;
+	ck_assert_str_eq(look(), "");
+	current = true;
+	ck_assert_str_eq(look(), "start");
+}
+END_TEST
+
+START_TEST(a_member_on_hold_archives_a_voter_only_if_the_others_work)
+{
+	list_three_voters();
+	held = true;
+	quorum = current = false;
+	ck_assert_str_eq(look(), "");
+	ck_assert(cluster_host_is_archiving(host));
+	seen[1].verdict.state = _i ? SERVER_WORKS : SERVER_DOWN;
+	TAKE(polled)("", host);
+	seen[1].verdict.state = SERVER_WORKS; /* later polls change nothing */
+	ck_assert_str_eq(look(), _i ? "set aside" : "start");
+	ck_assert_int_eq(cluster_host_is_archiving(host), _i);
+	facts.data = false;
+	ck_assert(!cluster_host_is_archiving(host));
+}
+END_TEST
+
+START_TEST(a_member_on_hold_waits_until_its_voter_has_caught_up_or_is_behind)
+{
+	list_three_voters();
+	run_etcd();
+	held = true;
+	quorum = current = false;
+	seen[2].verdict.state = SERVER_WORKS;
+	look();
+	TAKE(polled)("", host);
+	ck_assert_str_eq(look(), "");
+	ck_assert(cluster_host_is_archiving(host));
+	if (_i)
+		seen[2].verdict.state = SERVER_BEHIND;
+	else
+		seen[2].verdict.current_at = loop_now(loop);
+	TAKE(polled)("", host);
+	ck_assert_str_eq(look(), _i ? "set aside" : "");
+	ck_assert_int_eq(cluster_host_is_archiving(host), _i);
+}
+END_TEST
+
+START_TEST(a_voter_that_hangs_is_restarted_and_then_replaced)
+{
+	conf->etcd.replace_after = 600 * USEC_PER_SEC;
+	list_three_voters();
+	run_etcd();
+	pass(299 * USEC_PER_SEC);
+	ck_assert_str_eq(look(), "");
+	pass(USEC_PER_SEC);
+	process.since = 1;
+	ck_assert_str_eq(look(), "restart");
+	process.since = loop_now(loop);
+	ck_assert_str_eq(look(), "");
+	ck_assert(lost == 0);
+	pass(300 * USEC_PER_SEC);
+	ck_assert_str_eq(look(), "set aside");
 	ck_assert(lost == OWN);
 }
 END_TEST
@@ -838,6 +958,11 @@ static Suite *suite(void)
 	tcase_add_test(t, a_server_that_was_removed_gives_up_its_etcd);
 	tcase_add_test(t, a_deletion_that_was_an_error_does_not_shorten_the_wait_after_the_next);
 	tcase_add_test(t, the_leader_is_told_which_data_are_lost);
+	tcase_add_test(t, a_voter_starts_after_a_running_majority_was_compared);
+	tcase_add_loop_test(t, a_member_on_hold_archives_a_voter_only_if_the_others_work, 0, 2);
+	tcase_add_loop_test(
+		t, a_member_on_hold_waits_until_its_voter_has_caught_up_or_is_behind, 0, 2);
+	tcase_add_test(t, a_voter_that_hangs_is_restarted_and_then_replaced);
 	tcase_add_test(t, a_running_etcd_is_restarted_when_it_is_its_turn);
 	tcase_add_test(t, without_quorum_other_settings_take_effect_at_once);
 	tcase_add_test(t, what_has_failed_is_tried_again_after_a_pause);
