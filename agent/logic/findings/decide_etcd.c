@@ -6,6 +6,23 @@
 
 #include "base/mem.h"
 
+/* Names the server whose agent runs while its voter does not answer. */
+static void etcd_advise_restart(const struct facts *f, struct finding *finding)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		const struct member_facts *m = &f->members[i];
+
+		if (!m->active || m->etcd_role != ETCD_ROLE_VOTER ||
+			m->etcd_state != ETCD_STATE_DOWN)
+			continue;
+		finding_set_remedy(finding,
+			"On %s: systemctl restart collectived-etcd, or fix the network", m->name);
+		return;
+	}
+	finding_set_remedy(finding, "Start etcd there (built-in: systemctl restart "
+				    "collectived-etcd), or fix the network");
+}
+
 void decide_etcd(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	struct finding *finding;
@@ -15,8 +32,7 @@ void decide_etcd(const struct facts *f, enum finding_id id, struct findings *lis
 	finding = findings_add(list, id, NULL, 0, f->etcd.error);
 	finding->minor = f->etcd.working == f->etcd.voters || *f->tolerance.link.text;
 	if (!f->etcd.external)
-		finding_set_remedy(finding, "Start etcd there (built-in: systemctl restart "
-					    "collectived-etcd), or fix the network");
+		etcd_advise_restart(f, finding);
 	if (f->etcd.fault) {
 		finding->minor = false;
 		finding_set_remedy(finding, "If this persists, see etcd's log on that server");
