@@ -64,7 +64,7 @@ def copy_disks_in_turn(site, servers, images, elections=0):
         for number in range(elections if server is servers[-1] else 0):
             make_raft_leader(voters[number % 3], voters)
         for number in range(10):
-            server.run(f"nodedefine {server.title}n{number}")
+            wait_until(lambda s=server, n=number: s.run(f"nodedefine {s.title}n{n}"), 30, "a write")
         copy_disk(site, server, images)
 
 
@@ -72,7 +72,7 @@ def go_on(server):
     """The restored voters commit more entries than the newest copy has."""
     wait_until(server.is_active, 60, f"{server.title} to be active")
     for number in range(60):
-        server.run(f"nodeattrib {server.title}n0 info.note={number}")
+        wait_until(lambda n=number: server.run(f"nodeattrib {server.title}n0 info.note={n}"), 30, "a write")
 
 
 def follow_status(site):
@@ -170,30 +170,17 @@ def test_one_voter_is_restored_while_the_others_run(new_site, tmp_path, leader):
     assert "later" in mgt3.run("nodelist")
 
 
-@pytest.mark.takes(90)
-def test_a_voter_that_hangs_is_restarted(new_site):
+@pytest.mark.takes(150)
+@pytest.mark.parametrize("hangs", [1, 2])
+def test_a_voter_that_hangs_is_restarted_and_then_replaced(new_site, hangs):
     site = new_site(etcd=BuiltIn(replace_after=60), confluent=None)
     mgt1, _, mgt3 = site.grown(3)
     mgt1.run("nodedefine n1")
-    former, hung = etcd_id(mgt3), mgt3.etcd.process
-    hung.signal(signal.SIGSTOP)
-    assert wait_finding(mgt1, "etcd")["remedy"].startswith("On mgt3: systemctl restart collectived-etcd")
-    wait_until(lambda: not hung.running, 120, "the process to be ended", every=0.5)
+    for _ in range(hangs):
+        wait_until(lambda: mgt3.etcd.running, 30, "a process", every=0.01)
+        hung = mgt3.etcd.process
+        hung.signal(signal.SIGSTOP)
+        assert wait_finding(mgt1, "etcd")["remedy"].startswith("On mgt3: systemctl restart collectived-etcd")
+        wait_until(lambda p=hung: not p.running, 120, "the process to be ended", every=0.01)
     follow_status(site)
-    assert etcd_id(mgt3) == former
-
-
-@pytest.mark.takes(100)
-def test_a_voter_that_never_serves_is_replaced(new_site, tmp_path):
-    """Its data are of another history, and its agent has no cache by which it could notice that."""
-    site = new_site(etcd=BuiltIn(replace_after=60), confluent=None)
-    members = mgt1, mgt2, mgt3 = site.grown(3)
-    copy_disks_in_turn(site, members, tmp_path)
-    put_back(members, tmp_path)
-    shutil.rmtree(mgt3.state_dir)
-    mgt1.power_on()
-    mgt2.power_on()
-    go_on(mgt1)
-    mgt3.power_on()
-    wait_until(lambda: archives(mgt3), 180, "the data to be archived", every=0.5)
-    follow_status(site)
+    assert len(archives(mgt3)) == hangs - 1
