@@ -17,16 +17,15 @@ Advice = collections.namedtuple("Advice", "id place text")
 
 # A command runs to the end of its clause.
 COMMAND = re.compile(r"(?:: |[Rr]un )((?:systemctl|collective|collectived|chown|chmod|osdeploy) .*?)"
-                     r"(?:[,;.] |\.?$| \(| on | there)")
-PLACE = re.compile(r"\b[Oo]n (?:each of )?((?:mgt|sn)\d+)")
-# These only show something.
-DIAGNOSIS = re.compile(r"collective (show|status|check|plan|on --here|etcdctl alarm)|systemctl status")
+                     r"(?:[,;.] |\.?$| \(|\)| on | there)")
+SERVER = r"((?:mgt|sn)\d+)"
+# These only show something, or are for a server that is lost for good, which none is.
+NO_REMEDY = re.compile(r"collective (show|status|check|plan|on --here|etcdctl alarm|rescue|delete)|systemctl status")
 
 # Remedies that are not a command, and what an administrator types for them. Other words need nothing that the end of an
 # event has not done already, such as freeing up space.
 WORDS = {
     r"Start it\b": "systemctl start collectived",
-    r"Start etcd there": "systemctl start collectived-etcd",
     r"start the web server and confluent": "systemctl start httpd confluent",
     r"timedatectl set-ntp true": "timedatectl set-ntp true",
 }
@@ -70,10 +69,11 @@ def advice_of(answers):
 
 def action_for(room, advice):
     """(server, line), or None."""
-    place = PLACE.findall(advice.text)[-1:] or [advice.place]
-    server = next((one for one in room.running if one.name == place[0]), None)
+    there = re.findall(SERVER, advice.text) if "etcd there" in advice.text else []
+    place, *_ = re.findall(rf"\b[Oo]n {SERVER}", advice.text)[-1:] + there + [advice.place]
+    server = next((one for one in room.running if one.name == place), None)
     lines = [line for words, line in WORDS.items() if re.search(words, advice.text)]
-    lines += [line for line in COMMAND.findall(advice.text) if not DIAGNOSIS.match(line)]
+    lines += [line for line in COMMAND.findall(advice.text) if not NO_REMEDY.match(line)]
     return (server, lines[0]) if server and lines else None
 
 
