@@ -10,6 +10,7 @@ agent_libagent_a_SOURCES += \
 	%D%/hardware.c %D%/hardware.h \
 	%D%/lines.c %D%/lines.h \
 	%D%/outage_watch.c %D%/outage_watch.h \
+	%D%/outcome_file.c %D%/outcome_file.h \
 	%D%/outcome_watch.c %D%/outcome_watch.h \
 	%D%/outcomes.c %D%/outcomes.h \
 	%D%/program.c %D%/program.h \

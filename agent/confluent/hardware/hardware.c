@@ -415,6 +415,7 @@ static void hardware_watch_outcomes(struct hardware *hardware)
 	hardware->outcomes = outcome_watch_new(&(struct outcome_watch_config){
 		.rt = hardware->config.rt,
 		.database = hardware->config.database,
+		.program = hardware->program,
 		.follows = hardware_is_followed(hardware),
 		.has_consoles = hardware_on_has_consoles,
 		.changed = hardware_on_troubled,
@@ -472,9 +473,9 @@ void hardware_free(struct hardware *hardware)
 	relay_free(hardware->relay);
 	serve_done(&hardware->serve);
 	hardware->supply.free(hardware->supply.self);
+	outcome_watch_free(hardware->outcomes);
 	program_free(hardware->program);
 	outage_watch_free(hardware->outage);
-	outcome_watch_free(hardware->outcomes);
 	followers_done(&hardware->followers);
 	loop_defer_free(hardware->drop_keys);
 	keyset_free(hardware->keys);

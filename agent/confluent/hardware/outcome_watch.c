@@ -12,6 +12,8 @@
 #include "conf/conf.h"
 #include "consolelog/log_folder.h"
 #include "consolelog/log_reader.h"
+#include "hardware/outcome_file.h"
+#include "hardware/program.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
 #include "io/clock.h"
@@ -35,6 +37,12 @@
 #define DISK_FULL ((uint64_t)64 << 10)
 /* Nobody removes the logs of a confluent that has run for a shorter time. */
 #define YOUNG_SECONDS 3600
+/* Confluent gives up on a BMC long before that. */
+#define RECHECK_TIMEOUT (120 * USEC_PER_SEC)
+/* From the beginning of a recheck that no BMC answers to the next one. Confluent logs a trace for some errors. */
+#define RECHECK_PERIOD (20 * USEC_PER_SEC)
+#define POWER	       "/power/state"
+#define BMC	       "hardwaremanagement.manager"
 
 /* The thread's, until it is done. */
 struct log_poll {
@@ -52,8 +60,12 @@ struct log_poll {
 
 struct outcome_watch {
 	struct outcome_watch_config config;
-	struct hash_key key;
 	struct outcomes *outcomes;
+	struct outcome_file *file;
+	usec_t created_at;
+	struct program_conn *recheck; /* NULL: none is under way */
+	usec_t recheck_ends;	      /* at the latest */
+	usec_t next_recheck;	      /* at the earliest */
 	struct outcome_report report;
 	struct loop_timer *timer;
 	struct worker *worker; /* NULL: it was not needed so far */
@@ -88,14 +100,66 @@ static bool watch_counts_node(const struct outcome_watch *w, const struct db *db
 	const bool alone = database->alone && database->alone(database->arg);
 
 	return (alone || text_eq(db_managed_text(db, node), w->config.rt->identity->name)) &&
-	       *node_text(db, node, "hardwaremanagement.manager");
+	       *node_text(db, node, BMC);
+}
+
+static bool watch_on_node_exists(const char *name, void *arg)
+{
+	const struct db *db = watch_db(arg);
+	uint32_t node;
+
+	return db_node_find(db, name, &node) && *node_text(db, node, BMC);
+}
+
+static bool watch_on_node_is_own(const char *name, void *arg)
+{
+	const struct db *db = watch_db(arg);
+	uint32_t node;
+
+	return db_node_find(db, name, &node) && watch_counts_node(arg, db, node);
+}
+
+static uint64_t watch_mix(const struct outcome_watch *w, uint64_t sum, const char *text, size_t len)
+{
+	const struct hash_key *key = outcome_file_key(w->file);
+
+	return hash_bytes(&(struct hash_key){key->k0 ^ sum, key->k1}, text, len);
+}
+
+/* Returns a checksum of the address and the credentials, which are decrypted for it if `clear` is set. */
+static uint64_t watch_login_sum(
+	const struct outcome_watch *w, const struct db *db, uint32_t node, bool clear)
+{
+	static const char *const secrets[] = {"secret.hardwaremanagementuser",
+		"secret.hardwaremanagementpassword", "secret.ipmikg"};
+	CLEANUP(buf_done) struct buf address = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	struct db_value value;
+	uint64_t sum;
+
+	db_node_value(db, node, BMC, &value);
+	(void)!db_node_text(db, node, &value, &address, NULL);
+	sum = watch_mix(w, 0, buf_cstr(&address), address.len);
+	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
+		CLEANUP(secret_freep) char *opened = NULL;
+		size_t len;
+
+		if (db_node_value(db, node, secrets[i], &value) && clear) {
+			CLEANUP(freep) char *key = db_value_key(db, node, secrets[i], &value);
+
+			if (seal_open(w->config.rt->identity->bundle, key, value.text, value.len,
+				    &opened, &len, NULL) == 0)
+				value = (struct db_value){.text = opened, .len = len};
+		}
+		sum = watch_mix(w, sum, value.text, value.len);
+	}
+	return sum;
 }
 
 /* ---- requests ---- */
 
 static bool resource_needs_bmc(const char *resource)
 {
-	static const char *const resources[] = {"/power/state", "/boot/", "/health/", "/sensors/",
+	static const char *const resources[] = {POWER, "/boot/", "/health/", "/sensors/",
 		"/identify", "/events/hardware/log", "/inventory/hardware/",
 		"/inventory/firmware/all/", "/configuration/"};
 
@@ -111,17 +175,24 @@ static bool resource_needs_bmc(const char *resource)
 static bool error_is_failure(int64_t code, const char *error, const char *resource)
 {
 	if (code == 500)
-		return strstr(error, "[Errno ") || text_starts(resource, "/power/state");
+		return strstr(error, "[Errno ") || text_starts(resource, POWER);
 	return code == 502 || code == 504;
 }
 
-static void watch_note_answer(
-	struct outcome_watch *w, const char *node, const char *resource, const json *answer)
+/* True: the request has not reached the BMC. Plugins report a refused login in many ways, so any other failure may be one. */
+static bool error_is_silence(int64_t code, const char *error)
+{
+	return code == 504 || strstr(error, "[Errno ") || strstr(error, "timeout") ||
+	       strstr(error, "timed out");
+}
+
+static void watch_note_answer(struct outcome_watch *w, const char *node, const char *resource,
+	const json *answer, bool recheck)
 {
 	const usec_t now = loop_now(w->config.rt->loop);
 	const char *error = json_text(json_get(answer, "error"));
 	const struct db *db = watch_db(w);
-	int64_t code;
+	int64_t code = 0;
 	uint32_t number;
 
 	if (!db || !db_node_find(db, node, &number))
@@ -129,9 +200,16 @@ static void watch_note_answer(
 	if (error && (json_i64(answer, "errorcode", &code, NULL) < 0 ||
 			     !error_is_failure(code, error, resource)))
 		return;
+	outcome_file_changed(w->file);
 	if (watch_counts_node(w, db, number)) {
-		outcomes_note_request(w->outcomes, node, error, now);
-	} else if (!error && outcomes_find(w->outcomes, node, NULL)) {
+		if (recheck)
+			outcomes_note_recheck(w->outcomes, node, error, now);
+		else
+			outcomes_note_request(w->outcomes, node, error, now);
+		if (error && !error_is_silence(code, error))
+			outcomes_set_refused(
+				w->outcomes, node, watch_login_sum(w, db, number, false));
+	} else if (!error && !recheck && outcomes_find(w->outcomes, node, NULL)) {
 		/* `on --here` has shown that a drained member works again. */
 		outcomes_note_request(w->outcomes, node, NULL, now);
 		outcomes_note_console(w->outcomes, node, OUTCOME_NO_CONSOLE, now);
@@ -152,12 +230,100 @@ void outcome_watch_answer(struct outcome_watch *w, const char *path, const struc
 		const json *part;
 
 		json_foreach (part, json_get(answer, "databynode"))
-			watch_note_answer(w, json_name(part), resource, part);
+			watch_note_answer(w, json_name(part), resource, part, false);
 	} else if (one && !json_get(answer, "_requestdone") && !json_get(answer, "item")) {
 		CLEANUP(freep) char *node = xstrndup(one, (size_t)(resource - one));
 
-		watch_note_answer(w, node, resource, answer);
+		watch_note_answer(w, node, resource, answer, false);
 	}
+}
+
+/* ---- rechecks ---- */
+
+static void watch_end_recheck(struct outcome_watch *w)
+{
+	program_conn_free(TAKE(w->recheck));
+}
+
+static void watch_on_recheck_frame(const struct frame *frame, void *arg)
+{
+	struct outcome_watch *w = arg;
+	CLEANUP(json_freep) json *answer = NULL;
+	const json *part;
+
+	if (frame->type != FRAME_JSON || frame->len > FRAME_MAX ||
+		json_parse(frame->body, frame->len, &answer, NULL) < 0)
+		return;
+	/* The errors of a confluent that is out of service say nothing about BMCs. */
+	if (json_get(answer, "_requestdone") || !w->config.has_consoles(w->config.arg)) {
+		watch_end_recheck(w);
+		return;
+	}
+	if (!json_is_object(json_get(answer, "databynode")))
+		return;
+	json_foreach (part, json_get(answer, "databynode")) {
+		watch_note_answer(w, json_name(part), POWER, part, true);
+		if (!json_get(part, "error"))
+			w->next_recheck = 0;
+	}
+}
+
+static void watch_on_recheck_closed(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	watch_end_recheck(arg);
+}
+
+/* One name that a noderange can't have would fail the request for all. */
+static bool watch_on_node_can_be_rechecked(const char *name, void *arg)
+{
+	for (const char *c = name; *c; c++) {
+		if (!text_is_alnum(*c) && (c == name || !strchr("-_.", *c)))
+			return false;
+	}
+	return watch_on_node_is_own(name, arg);
+}
+
+static void watch_begin_recheck(struct outcome_watch *w)
+{
+	static const struct program_ops ops = {
+		.frame = watch_on_recheck_frame, .closed = watch_on_recheck_closed};
+	CLEANUP(buf_done) struct buf request = BUF_INIT(FRAME_REQUEST_MAX);
+	const char *nodes[OUTCOMES_RECHECK_MAX];
+	const size_t n =
+		outcomes_choose_rechecks(w->outcomes, watch_on_node_can_be_rechecked, w, nodes);
+	int rc = buf_str(&request, "{\"operation\":\"retrieve\",\"path\":\"/noderange/");
+
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = buf_printf(&request, "%s%s", i ? "," : "", nodes[i]);
+	if (n == 0 || rc < 0 || buf_str(&request, POWER "\"}") < 0)
+		return;
+	w->recheck = program_conn_new_own(w->config.program, &ops, w);
+	w->recheck_ends = loop_now(w->config.rt->loop) + RECHECK_TIMEOUT;
+	w->next_recheck = loop_now(w->config.rt->loop) + RECHECK_PERIOD;
+	if (program_conn_send(w->recheck, FRAME_JSON, request.data, request.len, NULL) < 0)
+		watch_end_recheck(w);
+}
+
+static void watch_recheck(struct outcome_watch *w)
+{
+	const usec_t now = loop_now(w->config.rt->loop);
+
+	if (now >= w->recheck_ends)
+		watch_end_recheck(w);
+	if (w->recheck || now < w->next_recheck)
+		return;
+	if (w->report.nodes.failing && w->config.has_consoles(w->config.arg))
+		watch_begin_recheck(w);
+}
+
+/* After the address or the credentials have changed, a login is worth another attempt. */
+static void watch_review_refusal(struct outcome_watch *w, const struct db *db, uint32_t node)
+{
+	const char *name = db_node_name(db, node);
+	const uint64_t refused = outcomes_refused(w->outcomes, name);
+
+	if (refused && refused != watch_login_sum(w, db, node, false))
+		outcomes_set_refused(w->outcomes, name, 0);
 }
 
 /* ---- the logs, on the thread ---- */
@@ -262,7 +428,10 @@ static void watch_judge(struct outcome_watch *w)
 	struct outcome_verdict *verdict = &w->report.nodes;
 	const bool was_failing = verdict->failing;
 
+	if (watch_db(w))
+		outcomes_prune(w->outcomes, watch_on_node_exists, watch_on_node_is_own, w);
 	outcomes_judge(w->outcomes, loop_now(w->config.rt->loop), verdict);
+	outcome_file_changed(w->file);
 	if (verdict->failing && !was_failing)
 		log_warning("hardware", "most recently tried nodes are failing, such as %s: %s",
 			verdict->node, verdict->error);
@@ -292,40 +461,6 @@ static bool node_is_logged(const struct db *db, uint32_t node)
 	const char *logging = node_text(db, node, "console.logging");
 
 	return *node_text(db, node, "console.method") && (!*logging || text_eq(logging, "full"));
-}
-
-static uint64_t watch_mix(const struct outcome_watch *w, uint64_t sum, const char *text, size_t len)
-{
-	return hash_bytes(&(struct hash_key){w->key.k0 ^ sum, w->key.k1}, text, len);
-}
-
-/* Returns a checksum of the address and the credentials, which are decrypted for it if `clear` is set. */
-static uint64_t watch_login_sum(
-	const struct outcome_watch *w, const struct db *db, uint32_t node, bool clear)
-{
-	static const char *const secrets[] = {"secret.hardwaremanagementuser",
-		"secret.hardwaremanagementpassword", "secret.ipmikg"};
-	CLEANUP(buf_done) struct buf address = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	struct db_value value;
-	uint64_t sum;
-
-	db_node_value(db, node, "hardwaremanagement.manager", &value);
-	(void)!db_node_text(db, node, &value, &address, NULL);
-	sum = watch_mix(w, 0, buf_cstr(&address), address.len);
-	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
-		CLEANUP(secret_freep) char *opened = NULL;
-		size_t len;
-
-		if (db_node_value(db, node, secrets[i], &value) && clear) {
-			CLEANUP(freep) char *key = db_value_key(db, node, secrets[i], &value);
-
-			if (seal_open(w->config.rt->identity->bundle, key, value.text, value.len,
-				    &opened, &len, NULL) == 0)
-				value = (struct db_value){.text = opened, .len = len};
-		}
-		sum = watch_mix(w, sum, value.text, value.len);
-	}
-	return sum;
 }
 
 /* For a new address or password confluent closes an IPMI console, and logs nothing unless it connects again. A secret that was
@@ -359,6 +494,8 @@ static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, stru
 {
 	const bool has_consoles = p && !w->report.was_full && w->config.has_consoles(w->config.arg);
 	const usec_t now = loop_now(w->config.rt->loop);
+	/* What an earlier run has found stands while this one gets in touch with confluent. */
+	const bool starting = now < w->created_at + OUTCOMES_CONNECT;
 	size_t counted = 0;
 	const char *name;
 	uint32_t node;
@@ -375,11 +512,12 @@ static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, stru
 			continue;
 		counted++;
 		name = db_node_name(db, node);
+		watch_review_refusal(w, db, node);
 		if (!node_is_logged(db, node))
 			outcomes_note_console(w->outcomes, name, OUTCOME_NO_CONSOLE, now);
 		else if (has_consoles)
 			p->nodes[p->n++] = watch_query(w, db, node);
-		else
+		else if (!starting || !outcomes_find(w->outcomes, name, NULL))
 			outcomes_note_console(
 				w->outcomes, name, watch_unjudged_console(w, name), now);
 	}
@@ -409,6 +547,9 @@ static void watch_on_timer(void *arg)
 	struct log_poll *p = watch_make_poll(w);
 
 	loop_timer_after(w->timer, PERIOD);
+	/* This comes first, so that confluent has a period to get the credentials that a visit finds. */
+	if (db)
+		watch_recheck(w);
 	if (db && !w->polling)
 		watch_visit_nodes(w, db, p);
 	if (!p) {
@@ -429,10 +570,14 @@ const struct outcome_report *outcome_watch_report(const struct outcome_watch *w)
 struct outcome_watch *outcome_watch_new(const struct outcome_watch_config *config)
 {
 	struct outcome_watch *w = xcalloc(1, sizeof(*w));
+	struct hash_key key;
 
-	random_bytes(&w->key, sizeof(w->key));
+	random_bytes(&key, sizeof(key));
 	w->config = *config;
-	w->outcomes = outcomes_new(&w->key);
+	w->created_at = loop_now(config->rt->loop);
+	w->outcomes = outcomes_new(&key);
+	w->file = outcome_file_new(config->rt, w->outcomes);
+	outcomes_judge(w->outcomes, w->created_at, &w->report.nodes);
 	w->timer = loop_timer_new(config->rt->loop, "outcomes of nodes", watch_on_timer, w);
 	loop_timer_after(w->timer, 0);
 	return w;
@@ -443,6 +588,8 @@ void outcome_watch_free(struct outcome_watch *w)
 	if (w->worker)
 		worker_abandon(w->worker);
 	loop_timer_free(w->timer);
+	program_conn_free(w->recheck);
+	outcome_file_free(w->file);
 	outcomes_free(w->outcomes);
 	free(w->report.logs_error);
 	free(w->folder);

@@ -1,6 +1,7 @@
 /*
  * struct outcome_watch: judges this member's confluent by its results (hardware/outcomes.h). It reads the answers that pass
- * through the agent, and polls the console logs and their disk on a thread. It causes no request to a BMC.
+ * through the agent, and polls the console logs and their disk on a thread. Only while most nodes fail does it send
+ * requests itself: it reads their power state. The outcomes outlast the agent (hardware/outcome_file.h).
  */
 #ifndef HARDWARE_OUTCOME_WATCH_H
 #define HARDWARE_OUTCOME_WATCH_H
@@ -13,11 +14,13 @@
 struct api_database;
 struct frame;
 struct outcome_watch;
+struct program;
 struct runtime;
 
 struct outcome_watch_config {
 	const struct runtime *rt;
 	const struct api_database *database;
+	struct program *program;
 	bool follows; /* the program is a confluent that follows; the logs of another one are not known */
 	/* True: confluent is in service, and allowed to have its consoles. */
 	bool (*has_consoles)(void *arg);

@@ -2,11 +2,13 @@
 #include "hardware/outcomes.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "model/db_table.h"
 #include "plan/plan_objects.h"
@@ -20,6 +22,11 @@ struct outcome {
 	usec_t console_since;
 	bool down;		 /* the console was seen to be, for OUTCOMES_CONNECT */
 	bool down_after_request; /* the console was seen to be, however briefly */
+	bool inherited;		 /* from an earlier run, and without a request since */
+	bool inherited_console;	 /* no poll of this run has confirmed it */
+	bool rechecked;		 /* it has had its turn */
+	uint64_t refused;	 /* see outcomes_set_refused() */
+	usec_t answered_at;	 /* the BMC first has, while the console is down; 0: it has not */
 	struct outcome_login login;
 	char node[];
 };
@@ -28,6 +35,7 @@ struct outcomes {
 	struct hash_key key;
 	struct table table;
 	struct list all; /* the last example comes first */
+	bool recovering; /* a BMC of the last recheck has answered */
 };
 
 struct tally {
@@ -64,16 +72,71 @@ static void outcome_forget_request(struct outcome *one)
 	one->down_after_request = false;
 }
 
+static void outcome_remove(struct outcomes *o, struct outcome *one)
+{
+	list_del(&one->order);
+	table_remove(&o->table, &one->link);
+	free(one->error);
+	free(one);
+}
+
+static void outcome_note_answer(struct outcome *one, bool answered, usec_t now)
+{
+	one->refused = 0;
+	if (!answered)
+		one->answered_at = 0;
+	else if (one->console == OUTCOME_CONSOLE_DOWN && !one->answered_at)
+		one->answered_at = now;
+}
+
+/* Confluent takes minutes to try a console again. If its BMC has answered meanwhile, the node does not fail for that time. */
+static bool outcome_fails(const struct outcome *one, usec_t now)
+{
+	if (one->error)
+		return true;
+	return one->down && (!one->answered_at || now >= one->answered_at + OUTCOMES_WINDOW);
+}
+
 void outcomes_note_request(struct outcomes *o, const char *node, const char *error, usec_t now)
 {
 	struct outcome *one = outcome_get(o, node);
 
 	outcome_forget_request(one);
+	outcome_note_answer(one, !error, now);
+	one->inherited = false;
 	one->request_expires = now + OUTCOMES_WINDOW;
 	if (error) {
 		one->error = xasprintf("%.*s", OUTCOMES_ERROR_MAX, error);
 		text_drop_partial_char(one->error);
 	}
+}
+
+void outcomes_note_recheck(struct outcomes *o, const char *node, const char *error, usec_t now)
+{
+	struct outcome *one = outcome_find(o, node);
+
+	if (!one)
+		return;
+	outcome_note_answer(one, !error, now);
+	if (error)
+		return;
+	free(TAKE(one->error));
+	o->recovering = true;
+}
+
+void outcomes_set_refused(struct outcomes *o, const char *node, uint64_t login)
+{
+	struct outcome *one = outcome_find(o, node);
+
+	if (one)
+		one->refused = login;
+}
+
+uint64_t outcomes_refused(const struct outcomes *o, const char *node)
+{
+	const struct outcome *one = outcome_find(o, node);
+
+	return one ? one->refused : 0;
 }
 
 /* Consoles are polled, so one that is now found connected may have logged in before the request failed. If the order is not
@@ -94,6 +157,11 @@ void outcomes_note_console(
 	one->down_after_request = console == OUTCOME_CONSOLE_DOWN;
 	if (console != one->console)
 		one->console_since = now;
+	if (console != OUTCOME_CONSOLE_DOWN)
+		one->answered_at = 0;
+	if (console == OUTCOME_CONSOLE_CONNECTED && !one->error)
+		one->refused = 0;
+	one->inherited_console = false;
 	one->console = console;
 	one->console_expires = now + OUTCOMES_WINDOW;
 	one->down = console == OUTCOME_CONSOLE_DOWN && now >= one->console_since + OUTCOMES_CONNECT;
@@ -103,9 +171,13 @@ bool outcomes_find(const struct outcomes *o, const char *node, enum outcome_cons
 {
 	const struct outcome *one = outcome_find(o, node);
 
-	if (one && ret)
-		*ret = one->console;
-	return one;
+	if (!one || !ret)
+		return one;
+	*ret = one->console;
+	/* Confluent may have been restarted together with the agent. */
+	if (one->inherited_console && one->console == OUTCOME_CONSOLE_CONNECTED)
+		*ret = OUTCOME_CONSOLE_UNKNOWN;
+	return true;
 }
 
 struct outcome_login *outcomes_login(struct outcomes *o, const char *node)
@@ -139,11 +211,19 @@ static void outcomes_expire(struct outcomes *o, usec_t now)
 			continue;
 		one->console = OUTCOME_NO_CONSOLE;
 		one->down = false;
-		if (one->request_expires)
-			continue;
-		list_del(&one->order);
-		table_remove(&o->table, &one->link);
-		free(one);
+		if (!one->request_expires)
+			outcome_remove(o, one);
+	}
+}
+
+void outcomes_prune(
+	struct outcomes *o, outcomes_node_fn *exists, outcomes_node_fn *is_own, void *arg)
+{
+	struct outcome *one, *next;
+
+	list_foreach_safe (one, next, &o->all, order) {
+		if (!exists(one->node, arg) || (one->inherited && !is_own(one->node, arg)))
+			outcome_remove(o, one);
 	}
 }
 
@@ -162,12 +242,12 @@ static bool tally_fails(const struct tally *tally, size_t nodes)
 }
 
 /* Prefers a request, because confluent does not log why a console is down. */
-static void outcomes_choose_example(struct outcomes *o, struct outcome_verdict *verdict)
+static void outcomes_choose_example(struct outcomes *o, usec_t now, struct outcome_verdict *verdict)
 {
 	struct outcome *one, *example = NULL;
 
 	list_foreach (one, &o->all, order) {
-		if (one->error || (one->down && !example))
+		if (one->error || (outcome_fails(one, now) && !example))
 			example = one;
 		if (one->error)
 			break;
@@ -209,7 +289,7 @@ void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 		if (has_console)
 			tally_add(&consoles, one->down);
 		if (one->request_expires || has_console)
-			tally_add(&either, one->error || one->down);
+			tally_add(&either, outcome_fails(one, now));
 		if (one->request_expires && one->console != OUTCOME_CONSOLE_DOWN)
 			tally_add(&unexplained, one->error);
 	}
@@ -222,11 +302,183 @@ void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 			   tally_fails(&unexplained, o->table.count),
 	};
 	if (ret->failing)
-		outcomes_choose_example(o, ret);
+		outcomes_choose_example(o, now, ret);
 	if (ret->failed)
 		outcomes_fold(o, false, ret->failed_nodes);
 	if (ret->consoles_down)
 		outcomes_fold(o, true, ret->down_nodes);
+}
+
+/* ---- rechecks ---- */
+
+static size_t outcomes_continue_turn(
+	struct outcomes *o, outcomes_node_fn *is_own, void *arg, size_t max, const char **ret)
+{
+	struct outcome *one;
+	size_t n = 0;
+
+	list_foreach (one, &o->all, order) {
+		const bool is_silent = one->error || (one->down && !one->answered_at);
+
+		if (n == max)
+			break;
+		if (!is_silent || one->refused || one->rechecked || !is_own(one->node, arg))
+			continue;
+		one->rechecked = true;
+		ret[n++] = one->node;
+	}
+	return n;
+}
+
+size_t outcomes_choose_rechecks(struct outcomes *o, outcomes_node_fn *is_own, void *arg,
+	const char *ret[OUTCOMES_RECHECK_MAX])
+{
+	const size_t max = o->recovering ? OUTCOMES_RECHECK_MAX : OUTCOMES_RECHECK_FEW;
+	const size_t n = outcomes_continue_turn(o, is_own, arg, max, ret);
+	struct outcome *one;
+
+	o->recovering = false;
+	if (n)
+		return n;
+	list_foreach (one, &o->all, order)
+		one->rechecked = false;
+	return outcomes_continue_turn(o, is_own, arg, max, ret);
+}
+
+/* ---- across a restart of the agent ---- */
+
+/* A line has these numbers, a tab, the node, a tab, and the error. */
+enum {
+	SAVED_REQUESTED,
+	SAVED_FAILED,
+	SAVED_CONNECTED,
+	SAVED_DOWN,
+	SAVED_REFUSED,
+	SAVED_STORED,
+	SAVED_CLEAR,
+	SAVED_CHANGED_AFTER,
+	SAVED_CHANGED_BEFORE,
+	SAVED_NUMBERS
+};
+
+static void outcome_numbers(const struct outcome *one, uint64_t ret[SAVED_NUMBERS])
+{
+	ret[SAVED_REQUESTED] = one->request_expires != 0;
+	ret[SAVED_FAILED] = one->error != NULL;
+	ret[SAVED_CONNECTED] = one->console == OUTCOME_CONSOLE_CONNECTED;
+	ret[SAVED_DOWN] = one->down && !one->answered_at;
+	ret[SAVED_REFUSED] = one->refused;
+	ret[SAVED_STORED] = one->login.stored;
+	ret[SAVED_CLEAR] = one->login.clear;
+	ret[SAVED_CHANGED_AFTER] = (uint64_t)one->login.changed_after;
+	ret[SAVED_CHANGED_BEFORE] = (uint64_t)one->login.changed_before;
+}
+
+uint64_t outcomes_digest(const struct outcomes *o)
+{
+	const struct outcome *one;
+	uint64_t digest = 0;
+
+	list_foreach (one, &o->all, order) {
+		struct hash_key key = {hash_bytes(&o->key, one->node, strlen(one->node))};
+		uint64_t numbers[SAVED_NUMBERS];
+
+		if (one->error)
+			key.k1 = hash_bytes(&o->key, one->error, strlen(one->error));
+		outcome_numbers(one, numbers);
+		digest += hash_bytes(&key, numbers, sizeof(numbers));
+	}
+	return digest;
+}
+
+int64_t outcomes_logins_seen_at(const struct outcomes *o)
+{
+	const struct outcome *one;
+	int64_t latest = 0;
+
+	list_foreach (one, &o->all, order) {
+		latest = MAX(latest, one->login.seen_at);
+	}
+	return latest;
+}
+
+static int outcome_print(const struct outcome *one, struct buf *b)
+{
+	const char *error = one->error ? one->error : "";
+	uint64_t numbers[SAVED_NUMBERS];
+	int rc = 0;
+
+	if (strpbrk(one->node, "\t\n"))
+		return 0;
+	outcome_numbers(one, numbers);
+	for (size_t i = 0; i < SAVED_NUMBERS && rc == 0; i++)
+		rc = buf_printf(b, " %" PRIx64, numbers[i]);
+	if (rc < 0)
+		return rc;
+	return buf_printf(b, "\t%s\t%.*s\n", one->node, (int)strcspn(error, "\n"), error);
+}
+
+int outcomes_print(const struct outcomes *o, struct buf *b)
+{
+	const struct outcome *one;
+
+	list_foreach (one, &o->all, order) {
+		const int rc = outcome_print(one, b);
+
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
+}
+
+/* Further numbers, of a later release, are ignored. */
+static bool outcome_parse_numbers(char *text, uint64_t ret[SAVED_NUMBERS])
+{
+	for (size_t i = 0; i < SAVED_NUMBERS; i++) {
+		const char *word = text_take_word(&text, " ");
+
+		if (!word || num_hex(word, &ret[i]) < 0)
+			return false;
+	}
+	return ret[SAVED_CHANGED_AFTER] <= UINT32_MAX && ret[SAVED_CHANGED_BEFORE] <= UINT32_MAX;
+}
+
+static void outcomes_parse_line(struct outcomes *o, char *line, int64_t seen_at, usec_t now)
+{
+	char *numbers = strsep(&line, "\t");
+	const char *node = strsep(&line, "\t");
+	enum outcome_console console = OUTCOME_CONSOLE_UNKNOWN;
+	uint64_t saved[SAVED_NUMBERS];
+	struct outcome *one;
+
+	if (!line || !outcome_parse_numbers(numbers, saved))
+		return;
+	if (saved[SAVED_CONNECTED])
+		console = OUTCOME_CONSOLE_CONNECTED;
+	if (saved[SAVED_DOWN])
+		console = OUTCOME_CONSOLE_DOWN;
+	if (saved[SAVED_REQUESTED])
+		outcomes_note_request(o, node, saved[SAVED_FAILED] ? line : NULL, now);
+	outcomes_note_console(o, node, console, now);
+	one = outcome_get(o, node);
+	one->inherited = true;
+	one->inherited_console = true;
+	one->down = saved[SAVED_DOWN];
+	one->console_since = now - OUTCOMES_CONNECT;
+	one->refused = saved[SAVED_REFUSED];
+	one->login = (struct outcome_login){
+		.stored = saved[SAVED_STORED],
+		.clear = saved[SAVED_CLEAR],
+		.seen_at = saved[SAVED_CLEAR] ? seen_at : 0,
+		.changed_after = (int64_t)saved[SAVED_CHANGED_AFTER],
+		.changed_before = (int64_t)saved[SAVED_CHANGED_BEFORE],
+	};
+}
+
+void outcomes_parse(struct outcomes *o, char *text, int64_t logins_seen_at, usec_t now)
+{
+	while (text)
+		outcomes_parse_line(o, strsep(&text, "\n"), logins_seen_at, now);
 }
 
 /* ---- life ---- */

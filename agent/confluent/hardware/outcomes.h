@@ -8,6 +8,10 @@
  *
  * So a dead chassis does not count, however often it is tried, while the consoles of the other nodes are connected. In both
  * cases OUTCOMES_MANY nodes have to fail, or else at least two and most of all that the member has.
+ *
+ * That estimate must not outlive its cause, so the BMCs of a failing member are rechecked: a few at a time, and all the others as
+ * soon as one answers. A recheck only ends failures; it neither adds nor prolongs one. A login that was refused is not repeated
+ * with the same credentials, because a BMC may lock the account for that.
  */
 #ifndef HARDWARE_OUTCOMES_H
 #define HARDWARE_OUTCOMES_H
@@ -15,6 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/hash.h"
 #include "base/name.h"
 #include "base/usec.h"
@@ -26,6 +31,9 @@
 #define OUTCOMES_WINDOW (300 * USEC_PER_SEC)
 /* A sound console needs less to connect. */
 #define OUTCOMES_CONNECT (30 * USEC_PER_SEC)
+/* The nodes in one recheck: while no BMC answers, and after one has. */
+#define OUTCOMES_RECHECK_FEW 8
+#define OUTCOMES_RECHECK_MAX 250
 
 enum outcome_console {
 	OUTCOME_NO_CONSOLE, /* it is not connected, and need not be */
@@ -60,6 +68,13 @@ void outcomes_free(struct outcomes *o);
 
 /* error: that of confluent; NULL: the node's BMC has answered. */
 void outcomes_note_request(struct outcomes *o, const char *node, const char *error, usec_t now);
+/* The same for the result of a recheck. */
+void outcomes_note_recheck(struct outcomes *o, const char *node, const char *error, usec_t now);
+/* Call it after either, if the BMC may have refused the login. login: a checksum of its address and credentials. 0: they have
+ * changed since. */
+void outcomes_set_refused(struct outcomes *o, const char *node, uint64_t login);
+/* Returns that checksum; 0: no login was refused. */
+uint64_t outcomes_refused(const struct outcomes *o, const char *node);
 /* Call it for each node of the member, more often than OUTCOMES_WINDOW. */
 void outcomes_note_console(
 	struct outcomes *o, const char *node, enum outcome_console console, usec_t now);
@@ -69,5 +84,25 @@ bool outcomes_find(const struct outcomes *o, const char *node, enum outcome_cons
 struct outcome_login *outcomes_login(struct outcomes *o, const char *node);
 
 void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret);
+
+typedef bool outcomes_node_fn(const char *node, void *arg);
+/* Forgets the nodes that no longer exist, and those of an earlier run that the member no longer has. */
+void outcomes_prune(
+	struct outcomes *o, outcomes_node_fn *exists, outcomes_node_fn *is_own, void *arg);
+/* Chooses failing nodes of the member, each in its turn, and returns their number. The names are valid until the next
+ * outcomes_prune() or outcomes_judge(). */
+size_t outcomes_choose_rechecks(struct outcomes *o, outcomes_node_fn *is_own, void *arg,
+	const char *ret[OUTCOMES_RECHECK_MAX]);
+
+/* ---- across a restart of the agent ---- */
+
+/* It changes whenever the text of outcomes_print() does, and is much cheaper. 0: there are no outcomes. */
+uint64_t outcomes_digest(const struct outcomes *o);
+/* The latest seen_at of all logins; 0: there is none. */
+int64_t outcomes_logins_seen_at(const struct outcomes *o);
+/* Appends a line for each node. */
+int outcomes_print(const struct outcomes *o, struct buf *b) MUST_CHECK;
+/* Takes such lines, which it overwrites, and skips invalid ones. Their outcomes count from now on, so no clock matters. */
+void outcomes_parse(struct outcomes *o, char *text, int64_t logins_seen_at, usec_t now);
 
 #endif

@@ -8,6 +8,7 @@ import time
 import pytest
 
 from harness import released, results, shipped
+from harness.confluent import BMC_PASSWORD
 from harness.confluents import followers
 from harness.findings import findings, wait_finding, wait_no_finding
 from harness.hosting import LONG_TTL
@@ -71,6 +72,65 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
         assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
     wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
     wait_until(lambda: not site.etcd.list(site.key("outages/")), 30, "mgt2 to take nodes again")
+
+
+@pytest.mark.confluent
+@pytest.mark.takes(70)
+def test_failures_outlast_the_agent_and_end_when_the_bmcs_answer_or_the_nodes_are_removed(new_site):
+    site = results.start(new_site, ttl=LONG_TTL)
+    mgt1, mgt2, mgt3 = site.servers
+    site.run("nodeattrib n2,n5 console.logging=none")
+    with results.without_bmcs(site, mgt2), results.without_bmcs(site, mgt3):
+        assert sorted(results.power_errors(mgt1)) == ["n2", "n3", "n5", "n6"]
+        before = wait_finding(mgt1.agent, "nodes_failing", "mgt2")["text"]
+        wait_finding(mgt1.agent, "nodes_failing", "mgt3")
+        mgt2.agent.restart()
+        site.serving()
+        assert wait_finding(mgt2.agent, "nodes_failing", "mgt2")["text"] == before
+        site.run("noderemove n3,n6")
+        wait_until(lambda: not findings(mgt3.agent, "nodes_failing", "mgt3"), 30, "it to end with the nodes")
+        assert findings(mgt3.agent, "requests_failed", "mgt3") == []
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=60)
+
+
+@pytest.mark.confluent
+@pytest.mark.real_confluent
+@pytest.mark.takes(120)
+def test_bmcs_that_start_after_confluent_do_not_hold_up_the_start(new_site):
+    site = results.start(new_site)
+    mgt1, mgt2, _ = site.servers
+    # With so many nodes, confluent waits at least two minutes before it tries a console again.
+    site.run("nodedefine spare1-spare2400")
+    mgt2.process("confluent").kill()
+    with results.without_bmcs(site, mgt2):
+        killed = max(path.stat().st_mtime for path in (mgt2.logs / "consoles").iterdir())
+        wait_until(lambda: time.time() > killed + 1, 5, "the next second of the logs")
+        mgt2.start("confluent")
+        wait_finding(mgt1.agent, "consoles_down", "mgt2", CONSOLES)
+        assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
+        wait_finding(mgt1.agent, "requests_failed", "mgt2")
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=60)
+
+
+@pytest.mark.confluent
+@pytest.mark.real_confluent
+@pytest.mark.takes(120)
+def test_a_wrong_password_is_reported_across_restarts_until_it_is_corrected(new_site):
+    site = results.start(new_site, ttl=LONG_TTL)
+    mgt1, mgt2, _ = site.servers
+    # The agent dates a change between two polls, and a connection in that time might be a new one.
+    holds_for(lambda: not findings(mgt1.agent, "nodes_failing"), 12, "all is well for two polls")
+    site.run("nodeattrib n2,n5 secret.hardwaremanagementpassword=mistyped")
+    wait_finding(mgt1.agent, "nodes_failing", "mgt2", CONSOLES)
+    for end in (mgt2.agent.term, mgt2.agent.kill):
+        end()
+        mgt2.agent.start()
+        site.serving()
+        wait_finding(mgt2.agent, "nodes_failing", "mgt2", 10)
+    holds_for(lambda: findings(mgt2.agent, "nodes_failing", "mgt2"), 40, "the finding stays")
+    assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
+    site.run(f"nodeattrib n2,n5 secret.hardwaremanagementpassword={BMC_PASSWORD}")
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=60)
 
 
 @pytest.mark.confluent

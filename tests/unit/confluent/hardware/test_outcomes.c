@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
 #include "hardware/outcomes.h"
 #include "tests/lib/suite.h"
@@ -168,6 +170,135 @@ START_TEST(the_example_stays_while_it_holds)
 }
 END_TEST
 
+/* arg: the highest number for which it is true. */
+static bool is_up_to(const char *node, void *arg)
+{
+	return strtol(node + 1, NULL, 10) <= *(int *)arg;
+}
+
+static bool always(const char *node UNUSED, void *arg UNUSED)
+{
+	return true;
+}
+
+/* Returns the number of nodes. */
+static size_t recheck(const char *error)
+{
+	const char *nodes[OUTCOMES_RECHECK_MAX];
+	const size_t n = outcomes_choose_rechecks(outcomes, always, NULL, nodes);
+
+	for (size_t i = 0; i < n; i++)
+		outcomes_note_recheck(outcomes, nodes[i], error, now);
+	return n;
+}
+
+static void lose_consoles(int first, int last)
+{
+	consoles(first, last, OUTCOME_CONSOLE_DOWN);
+	now += OUTCOMES_CONNECT;
+	consoles(first, last, OUTCOME_CONSOLE_DOWN);
+}
+
+static void restart(void)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(1 << 20);
+	const uint64_t digest = outcomes_digest(outcomes);
+	const int64_t seen_at = outcomes_logins_seen_at(outcomes);
+
+	ck_assert_int_eq(buf_str(&text, "\n1 1\tn9\tshort\n1 1 0 0 0 0 0 0 0\tn9\n"), 0);
+	ck_assert_int_eq(outcomes_print(outcomes, &text), 0);
+	teardown();
+	setup();
+	outcomes_parse(outcomes, text.data, seen_at, now);
+	ck_assert(outcomes_digest(outcomes) == digest);
+}
+
+START_TEST(it_ends_with_the_nodes)
+{
+	int last = 2;
+
+	lose_consoles(3, 20);
+	request(1, 2, NULL);
+	request(3, 20, "timeout");
+	outcomes_prune(outcomes, always, is_up_to, &last);
+	ck_assert_msg(is_failing(), "nodes that have moved away still count");
+	outcomes_prune(outcomes, is_up_to, always, &last);
+	ck_assert(!is_failing() && verdict.requested == 2 && !verdict.failed && !verdict.consoles);
+}
+END_TEST
+
+START_TEST(a_few_are_rechecked_until_one_answers)
+{
+	request(1, 400, "timeout");
+	ck_assert_uint_eq(recheck("timeout"), OUTCOMES_RECHECK_FEW);
+	ck_assert_uint_eq(recheck(NULL), OUTCOMES_RECHECK_FEW);
+	ck_assert(is_failing());
+	ck_assert_uint_eq(recheck(NULL), OUTCOMES_RECHECK_MAX);
+	ck_assert(!is_failing() && verdict.requested == 400);
+}
+END_TEST
+
+START_TEST(rechecks_take_turns_and_prolong_nothing)
+{
+	request(1, 10, "timeout");
+	now += OUTCOMES_WINDOW - 1;
+	ck_assert_uint_eq(recheck("timeout"), 8);
+	ck_assert_uint_eq(recheck("timeout"), 2);
+	ck_assert_uint_eq(recheck("timeout"), 8);
+	now++;
+	ck_assert(!is_failing());
+}
+END_TEST
+
+START_TEST(a_refused_login_is_not_repeated)
+{
+	request(1, 2, "Bad Credentials");
+	outcomes_set_refused(outcomes, "n1", 7);
+	outcomes_set_refused(outcomes, "n2", 7);
+	restart();
+	ck_assert_uint_eq(recheck(NULL), 0);
+	outcomes_set_refused(outcomes, "n1", 0);
+	ck_assert_uint_eq(recheck(NULL), 1);
+}
+END_TEST
+
+START_TEST(a_bmc_that_answers_gives_its_console_time_once)
+{
+	lose_consoles(1, 4);
+	ck_assert_uint_eq(recheck(NULL), 4);
+	ck_assert(!is_failing() && verdict.consoles_down == 4 && verdict.requested == 0);
+	now += OUTCOMES_WINDOW;
+	consoles(1, 4, OUTCOME_CONSOLE_DOWN);
+	request(1, 4, NULL);
+	ck_assert(is_failing());
+	ck_assert_uint_eq(recheck(NULL), 0);
+}
+END_TEST
+
+START_TEST(the_verdict_outlasts_a_restart)
+{
+	const bool failing = _i;
+	struct outcome_login *login;
+	enum outcome_console console;
+	int last = 0;
+
+	consoles(11, failing ? 12 : 30, OUTCOME_CONSOLE_CONNECTED);
+	lose_consoles(1, 10);
+	request(1, 1, "Bad\tCredentials");
+	outcome_login_note(outcomes_login(outcomes, "n1"), 1, 100);
+	restart();
+	consoles(1, 10, OUTCOME_CONSOLE_DOWN);
+	ck_assert(is_failing() == failing && verdict.consoles_down == 10 && verdict.failed == 1);
+	ck_assert_str_eq(verdict.error, failing ? "Bad\tCredentials" : "");
+	ck_assert(outcomes_find(outcomes, "n11", &console) && console == OUTCOME_CONSOLE_UNKNOWN);
+	login = outcomes_login(outcomes, "n1");
+	outcome_login_note(login, 2, 200);
+	ck_assert_msg(login->changed_after == 100, "a change in between is noticed");
+	outcomes_prune(outcomes, always, is_up_to, &last);
+	ck_assert_msg(!is_failing(), "the nodes have moved away in between");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *s = suite_create("hardware/outcomes");
@@ -183,6 +314,12 @@ static Suite *make_suite(void)
 	tcase_add_test(t, a_few_dead_nodes_are_named);
 	tcase_add_test(t, a_new_login_is_dated_between_two_visits);
 	tcase_add_test(t, the_example_stays_while_it_holds);
+	tcase_add_test(t, it_ends_with_the_nodes);
+	tcase_add_test(t, a_few_are_rechecked_until_one_answers);
+	tcase_add_test(t, rechecks_take_turns_and_prolong_nothing);
+	tcase_add_test(t, a_refused_login_is_not_repeated);
+	tcase_add_test(t, a_bmc_that_answers_gives_its_console_time_once);
+	tcase_add_loop_test(t, the_verdict_outlasts_a_restart, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
 }
