@@ -9,7 +9,8 @@
 /* Exit statuses of monitoring plugins. */
 enum { CHECK_OK, CHECK_WARNING, CHECK_CRITICAL };
 
-/* Of the findings with one id, such as offline members, the line for monitoring has only so many. */
+/* Of the findings with one id, such as offline members, the line for monitoring has only so many, unless they are
+ * critical. */
 #define SAME_MAX 3
 
 /* True: `show` mentions this problem elsewhere in its output, or it is the usual state while members start, join or are
@@ -119,7 +120,7 @@ static size_t print_findings(FILE *out, const json *rows)
 			silenced++;
 			continue;
 		}
-		if (++same <= SAME_MAX) {
+		if (text_eq(answer_text(row, "level"), "critical") || ++same <= SAME_MAX) {
 			fputs(separator, out);
 			print_plain(out, answer_text(row, "text"));
 			fputs(format_until(row, until), out);

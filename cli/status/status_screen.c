@@ -399,7 +399,8 @@ static void print_omitted(const struct printer *p, size_t more, size_t silenced)
 		output_line(p->out, "%zu finding%s silenced " SEE_ALL, silenced, are);
 }
 
-/* Returns how many lines the findings take if they get `room`; the first is shown in any case. print false: only counts. */
+/* Returns how many lines the findings take if they get `room`; the first, and all critical ones, are shown in any case.
+ * print false: only counts. */
 static size_t list_findings(const struct printer *p, size_t room, bool print)
 {
 	size_t lines = 0, more = 0, silenced = 0;
@@ -410,10 +411,11 @@ static size_t list_findings(const struct printer *p, size_t room, bool print)
 		CLEANUP(freep) char *text = finding_text(it);
 		size_t needs = finding_lines(p, text);
 		bool ends = !json_next(it) && !silenced; /* no line of counts would follow */
+		bool critical = text_eq(answer_text(it, "level"), "critical");
 
 		if (answer_is_set(it, "silenced") && !p->screen->all) {
 			silenced++;
-		} else if (more || (lines && lines + needs + !ends > room)) {
+		} else if (!critical && (more || (lines && lines + needs + !ends > room))) {
 			more++;
 		} else {
 			lines += needs;
@@ -441,9 +443,11 @@ void status_screen_print(FILE *out, const json *answer, const struct status_scre
 	size_t room = screen->all ? SIZE_MAX : less(screen->rows, used);
 	size_t for_findings = less(room, MIN((table.n - 1) * table.lines, (size_t)MEMBERS_LEAST));
 	size_t findings = list_findings(&p, for_findings, false);
+	/* If the findings alone overflow the screen, leaving out members does not help. */
+	size_t for_members = findings < room ? room - findings : room - for_findings;
 
 	if (table.n > 1)
-		print_table(&p, &table, less(room, findings));
+		print_table(&p, &table, for_members);
 	if (for_servers)
 		print_etcd_servers(&p, servers);
 	if (findings) {

@@ -390,6 +390,23 @@ def test_the_page_follows_a_failover(new_site, short_leases, browser):
     assert browser.texts("#stale") == []
 
 
+def test_the_members_stay_near_the_top_of_the_page(new_site, browser):
+    (member,) = new_site(confluent=None).grown(1)
+    listen(member)
+    browser.open(url(member))
+    wait_shown(browser, "#members li", "^mgt1 ")
+    for _, width, height, scheme in LAYOUTS:
+        browser.emulate(width, height, scheme)
+        for members in 1, 200:
+            tops = browser.evaluate("""(n => {
+                const finding = {id: "x", level: "critical", text: "text", remedy: "remedy"};
+                showStatus({...latest, merged: Array(50).fill(finding), findings: Array(50).fill(finding),
+                            members: Array(n).fill(latest.members[0])});
+                return ["members", "findings"].map(id => $(id).getBoundingClientRect().top);
+            })(arguments[0])""", members)
+            assert tops[0] < 400 and tops[1] < height + 200, (width, members, tops)
+
+
 def wait_rows(agent, keys, expected):
     """Returns the status in which the members have these values."""
     def shown():

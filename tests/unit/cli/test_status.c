@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "cli/frame/output.h"
 #include "cli/frame/verb.h"
+#include "cli/status/show_attention.h"
 #include "cli/status/status_screen.h"
 #include "tests/unit/cli/cli_agent.h"
 
@@ -194,6 +195,33 @@ START_TEST(members_that_need_no_attention_are_only_counted)
 		"%s", text);
 	tall = screen_of(answer, (struct status_screen){.rows = 100});
 	ck_assert_msg(!strstr(tall, " more "), "%s", tall);
+}
+END_TEST
+
+START_TEST(no_critical_finding_is_left_out)
+{
+	CLEANUP(json_freep) json *answer = degraded();
+	CLEANUP(freep) char *text = NULL;
+	CLEANUP(freep) char *line = NULL;
+	size_t len;
+	FILE *out = open_memstream(&line, &len);
+
+	json_remove(answer, "findings");
+	json_set(answer, "findings", json_new_array());
+	for (int i = 1; i <= 35; i++) {
+		CLEANUP(freep) char *sentence = xasprintf("number %d", i);
+
+		json_set_str(add_finding(answer, i <= 30 ? "critical" : "warning", sentence, ""),
+			"id", "same");
+	}
+	text = screen_of(answer, (struct status_screen){0});
+	ck_assert_msg(strstr(text, "\ncritical number 30\nand 5 more findings (") &&
+			      !strstr(text, "more members"),
+		"%s", text);
+	show_attention_check(out, answer, NULL);
+	fclose(out);
+	ck_assert_msg(
+		strstr(line, "; number 30; ") && strstr(line, "(and 2 more like"), "%s", line);
 }
 END_TEST
 
@@ -394,6 +422,7 @@ static Suite *suite(void)
 		t, the_headline_leaves_details_to_the_finding, 0, ARRAY_SIZE(headlines));
 	tcase_add_test(t, any_number_of_members_and_findings_fits);
 	tcase_add_test(t, members_that_need_no_attention_are_only_counted);
+	tcase_add_test(t, no_critical_finding_is_left_out);
 	tcase_add_test(t, control_characters_stay_text);
 	tcase_add_loop_test(
 		t, the_command_sends_its_request_and_prints_the_answer, 0, ARRAY_SIZE(talks));
