@@ -75,7 +75,7 @@ bool bmc_names_may_exist(const struct db *db, const char *manager)
 	uint32_t node;
 
 	bitset_foreach (node, db_nodes(db)) {
-		if (text_eq(db_managed_text(db, node), manager) &&
+		if ((!manager || text_eq(db_managed_text(db, node), manager)) &&
 			db_node_value(db, node, BMC, &value) &&
 			(++n > SLICE || node_bmc_name(db, node, &text)))
 			return true;

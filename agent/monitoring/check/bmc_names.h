@@ -24,7 +24,7 @@ struct bmc_names_query {
 /* Adds NODE:NAME to `names` for some nodes; begin with *next = 0. True: all were visited. */
 bool bmc_names_collect(
 	const struct db *db, const struct bmc_names_query *query, uint32_t *next, json *names);
-/* False: no node of this manager has a BMC with a name. It is quick, and says true in doubt. */
+/* False: no node of this manager (NULL: of any) has a BMC with a name. It is quick, and says true in doubt. */
 bool bmc_names_may_exist(const struct db *db, const char *manager);
 
 struct bmc_names;

@@ -14,6 +14,7 @@
 #include "channel/subject.h"
 #include "check/bmc_names.h"
 #include "check/inspector.h"
+#include "check/offers.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "database/database.h"
@@ -35,6 +36,7 @@ struct check {
 	struct connections *connections; /* NULL: no run is under way */
 	struct loop_timer *timer;
 	struct inspector_request *request; /* of periodic */
+	struct offers *offers;		   /* follow that request */
 	usec_t asked_at, facts_at; /* when the last inspection began, and the last that has ended */
 	json *opened;		   /* see check/inspect.h */
 	bool timed_out;		   /* the last periodic inspection */
@@ -85,6 +87,8 @@ void check_judge(
 	const char *ours = accounts_uuid(database_accounts(check->env.database), NULL);
 	const char *theirs = report_text(report, "uuid");
 
+	if (report_flag(report, "no_offers"))
+		deploys = false;
 	for (size_t i = 0; i < ARRAY_SIZE(problems); i++)
 		ret[problems[i].id] = deploys || problems[i].always
 					      ? report_text(report, problems[i].problem)
@@ -141,7 +145,7 @@ static void check_publish(struct check *check, const json *report)
 	status_report(check->env.status, FINDING_SITE_UUID, details[FINDING_SITE_UUID]);
 	if (!followed)
 		site = NULL;
-	else if (!report || details[FINDING_FILES_UNREADABLE])
+	else if (!report || details[FINDING_FILES_UNREADABLE] || report_flag(report, "no_offers"))
 		site = "";
 	else if (!site)
 		site = SITE_NONE;
@@ -152,7 +156,7 @@ static void check_on_report(const json *report, void *arg)
 {
 	struct check *check = arg;
 
-	check->request = NULL;
+	offers_free(TAKE(check->offers));
 	check->facts_at = check->asked_at;
 	check->timed_out = report_flag(report, "timed_out");
 	if (json_at(report, "opened")) {
@@ -168,6 +172,14 @@ static void check_on_report(const json *report, void *arg)
 	check_publish(check, report);
 }
 
+static void check_on_inspected(const json *report, void *arg)
+{
+	struct check *check = arg;
+
+	check->request = NULL;
+	check->offers = offers_new(&check->env, report, check_on_report, check);
+}
+
 static void check_on_timer(void *arg)
 {
 	struct check *check = arg;
@@ -177,10 +189,10 @@ static void check_on_timer(void *arg)
 		check->facts_at = loop_now(check->env.rt->loop);
 		status_set_named(check->env.status, NULL);
 		check_publish(check, NULL);
-	} else if (!check->request) {
+	} else if (!check->request && !check->offers) {
 		check->asked_at = loop_now(check->env.rt->loop);
 		check->request = inspector_ask(check->periodic, check_order(check),
-			CHECK_SECONDS * USEC_PER_SEC, check_on_report, check);
+			CHECK_SECONDS * USEC_PER_SEC, check_on_inspected, check);
 	}
 }
 
@@ -227,6 +239,7 @@ void check_free(struct check *check)
 	if (!check)
 		return;
 	inspector_cancel(check->request);
+	offers_free(check->offers);
 	inspector_free(check->names);
 	inspector_free(check->periodic);
 	inspector_free(check->questions);
@@ -363,6 +376,7 @@ struct check_answer {
 	struct list link;
 	struct check *check;
 	struct inspector_request *request;
+	struct offers *offers;
 	json *report;
 	json *unreached; /* NULL: the question is not "full" */
 	bool connecting;
@@ -385,6 +399,7 @@ void check_answer_cancel(struct check_answer *a)
 	a->check->n_answers--;
 	list_del(&a->link);
 	inspector_cancel(a->request);
+	offers_free(a->offers);
 	json_free(a->report);
 	json_free(a->unreached);
 	loop_defer_free(a->names.slice);
@@ -400,7 +415,7 @@ static void answer_continue(struct check_answer *a)
 	check_answer_fn *done = a->done;
 	void *arg = a->stream ? a->stream : a->arg;
 
-	if (a->request || a->connecting)
+	if (a->request || a->offers || a->connecting)
 		return;
 	report = TAKE(a->report);
 	json_remove(report, "opened");
@@ -421,8 +436,17 @@ static void answer_on_report(const json *report, void *arg)
 	struct check_answer *a = arg;
 
 	a->request = NULL;
+	offers_free(TAKE(a->offers));
 	a->report = json_clone(report);
 	answer_continue(a);
+}
+
+static void answer_on_inspected(const json *report, void *arg)
+{
+	struct check_answer *a = arg;
+
+	a->request = NULL;
+	a->offers = offers_new(&a->check->env, report, answer_on_report, a);
 }
 
 static struct check_answer *answer_find_connecting(struct check *check)
@@ -546,7 +570,7 @@ static int answer_begin_files(
 		order_add_members(order, a->check);
 	json_set(order, "folders", json_clone(folders));
 	json_set_number(order, "entries", MAX(0, MIN(entries, ENTRIES_MAX)));
-	a->request = inspector_ask(a->check->questions, order, timeout, answer_on_report, a);
+	a->request = inspector_ask(a->check->questions, order, timeout, answer_on_inspected, a);
 	if (full)
 		answer_connect(a, timeout);
 	return 0;

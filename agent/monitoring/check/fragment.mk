@@ -6,6 +6,7 @@ agent_libagent_a_SOURCES += \
 	%D%/inspect.c %D%/inspect.h \
 	%D%/inspector.c %D%/inspector.h \
 	%D%/name_survey.c %D%/name_survey.h \
+	%D%/offers.c %D%/offers.h \
 	%D%/pending.c %D%/pending.h \
 	%D%/resolver.c %D%/resolver.h \
 	%D%/survey.c %D%/survey.h \

@@ -2,6 +2,7 @@
 #include "check/name_survey.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -12,13 +13,14 @@
 #include "core/roster.h"
 #include "member/member.h"
 #include "findings/findings.h"
+#include "noderange/noderange_list.h"
 
 /* For connecting, and for the transfer of the answer. */
 #define MARGIN (2 * USEC_PER_SEC)
 
 struct name_survey {
 	struct fanout *fanout;
-	struct bmc_names *names;
+	json *answers;	/* {MEMBER:{NODE:ADDRESS,…},…} */
 	json *owing;	/* its keys are the members without a usable answer */
 	size_t n_names; /* in the longest answer */
 };
@@ -32,7 +34,8 @@ static void question_on_report(const json *report, void *arg)
 	s->n_names = MAX(s->n_names, json_count(addresses));
 	if (report && !json_get(report, "timed_out") && !json_get(report, "unreadable"))
 		json_remove(s->owing, q->member);
-	bmc_names_add(s->names, q->member, addresses);
+	if (json_is_object(addresses))
+		json_set(s->answers, q->member, json_clone(addresses));
 	fanout_end(q, 0, NULL);
 }
 
@@ -64,7 +67,7 @@ struct name_survey *name_survey_new(
 	CLEANUP(json_freep) json *question = json_new_object();
 	struct name_survey *s = xcalloc(1, sizeof(*s));
 
-	s->names = bmc_names_new();
+	s->answers = json_new_object();
 	s->owing = json_new_object();
 	s->fanout = fanout_new(&(struct fanout_config){
 		.loop = env->rt->loop,
@@ -97,7 +100,7 @@ void name_survey_free(struct name_survey *s)
 	if (!s)
 		return;
 	fanout_free(s->fanout);
-	bmc_names_free(s->names);
+	json_free(s->answers);
 	json_free(s->owing);
 	free(s);
 }
@@ -107,13 +110,38 @@ bool name_survey_has_names(const struct name_survey *s)
 	return s->n_names > 0;
 }
 
-void name_survey_add_findings(const struct name_survey *s, struct findings *list)
+/* The caller frees the result. */
+static json *addresses_select(const json *addresses, struct noderange_list *only)
 {
+	json *selected = json_new_object();
 	const json *it;
+	uint32_t number;
 
-	bmc_names_add_findings(s->names, list);
-	if (!s->n_names)
+	json_foreach (it, addresses) {
+		if (!only ||
+			noderange_list_find(only, json_name(it), strlen(json_name(it)), &number))
+			json_set(selected, json_name(it), json_clone(it));
+	}
+	return selected;
+}
+
+void name_survey_add_findings(
+	const struct name_survey *s, struct noderange_list *only, struct findings *list)
+{
+	struct bmc_names *names = bmc_names_new();
+	const json *it;
+	size_t n = 0;
+
+	json_foreach (it, s->answers) {
+		CLEANUP(json_freep) json *addresses = addresses_select(it, only);
+
+		n = MAX(n, json_count(addresses));
+		bmc_names_add(names, json_name(it), addresses);
+	}
+	bmc_names_add_findings(names, list);
+	bmc_names_free(names);
+	if (!n)
 		return;
 	json_foreach (it, s->owing)
-		findings_add(list, FINDING_NAMES_LATE, json_name(it), s->n_names, NULL);
+		findings_add(list, FINDING_NAMES_LATE, json_name(it), n, NULL);
 }

@@ -12,6 +12,7 @@
 struct check;
 struct findings;
 struct name_survey;
+struct noderange_list;
 
 /* manager: only its nodes; NULL: all. done is called once, from the loop, two seconds after that time at the latest. */
 struct name_survey *name_survey_new(
@@ -20,6 +21,8 @@ struct name_survey *name_survey_new(
 void name_survey_free(struct name_survey *survey);
 /* True: a member has had a name to resolve. */
 bool name_survey_has_names(const struct name_survey *survey);
-void name_survey_add_findings(const struct name_survey *survey, struct findings *list);
+/* only: the nodes that matter; NULL: all do. */
+void name_survey_add_findings(
+	const struct name_survey *survey, struct noderange_list *only, struct findings *list);
 
 #endif

@@ -191,7 +191,7 @@ static void judge_all(const struct check_survey *s, struct findings *list)
 		findings_add(
 			list, FINDING_FILES_DIFFER, NULL, differences_count(s->differences), NULL);
 	pending_add_findings(s->pending, list);
-	name_survey_add_findings(s->names, list);
+	name_survey_add_findings(s->names, NULL, list);
 	/* the members and the nodes are then only those that it last knew */
 	if (member && !member_quorum(member))
 		findings_add(list, FINDING_QUORUM, self, 0, NULL);
@@ -428,21 +428,25 @@ static void survey_ask_variants(struct check_survey *s, json *folders)
 }
 
 /* A member with neither confluent nor its folder only keeps the database. */
+static bool report_needs_files(const json *report)
+{
+	return (report_flag(report, "serves") || report_flag(report, "folder")) &&
+	       !report_flag(report, "no_offers");
+}
+
 static void survey_take_reports(struct check_survey *s)
 {
 	for (size_t i = 0; i < s->n; i++)
 		s->deploys |= report_flag(s->members[i].report, "deploys");
 	for (size_t i = 0; i < s->n; i++) {
 		struct surveyed *m = &s->members[i];
-		bool serves = report_flag(m->report, "serves");
+		const bool needs_files = report_needs_files(m->report);
 
 		m->compared =
-			s->deploys && (serves || report_flag(m->report, "folder")) &&
+			s->deploys && needs_files &&
 			differences_add(s->differences, m->name, json_get(m->report, "listings"));
 		pending_add_member(s->pending, m->name, m->active,
-			json_at(m->report, "ipxe") && (serves || report_flag(m->report, "folder"))
-				? m->report
-				: NULL);
+			json_at(m->report, "ipxe") && needs_files ? m->report : NULL);
 	}
 }
 

@@ -1,11 +1,21 @@
 #include "config.h"
 #include "command/move_advice.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
+#include "check/bmc_names.h"
+#include "check/check.h"
+#include "check/name_survey.h"
+#include "command/command.h"
 #include "command/env.h"
-#include "core/planner.h"
+#include "command/row_stream.h"
+#include "conf/conf.h"
+#include "core/roster.h"
 #include "failover/node_scan.h"
+#include "member/member.h"
+#include "noderange/noderange_list.h"
 #include "status/gather.h"
 
 static void advice_add(
@@ -42,5 +52,77 @@ void move_advice_add(const struct command_env *env, const struct node_scan *scan
 
 		if (gets[i] && m->failing)
 			advice_add(env, m->name, gets[i], warnings);
+	}
+}
+
+/* ---- names of BMCs ---- */
+
+struct name_survey *move_advice_resolve(
+	struct command *cmd, const char *manager, loop_fn *done, void *arg)
+{
+	const struct roster *roster = member_roster(cmd->env->parts->member);
+	const struct roster_member *m = manager ? roster_find(roster, manager) : NULL;
+	const struct db *db = command_db(cmd, NULL);
+
+	/* The nodes of a member that is gone should not wait for that. */
+	if (manager && (!m || !m->is_active))
+		return NULL;
+	if (!db || !bmc_names_may_exist(db, manager))
+		return NULL;
+	return name_survey_new(cmd->env->check, manager, CHECK_SECONDS_MIN, done, arg);
+}
+
+static void names_find(const struct command_env *env, const struct name_survey *survey,
+	struct noderange_list *only, struct findings *ret)
+{
+	name_survey_add_findings(survey, only, ret);
+	findings_finish(ret, env->rt->conf->status.silence);
+}
+
+/* gets_nodes: the member of the finding may. If another one is late, the answers may have nothing to be compared with. */
+static void names_warn(const struct finding *f, bool gets_nodes, json *warnings)
+{
+	CLEANUP(freep) char *text = xasprintf("%s. %s", f->text, f->remedy);
+
+	if (!f->silenced && (gets_nodes || finding_find(f->id) != FINDING_NAMES_UNKNOWN))
+		json_add_str(warnings, text);
+}
+
+void move_advice_add_names(const struct command_env *env, const struct name_survey *survey,
+	const char *manager, json *warnings)
+{
+	CLEANUP(findings_done) struct findings list = {0};
+
+	if (!survey)
+		return;
+	names_find(env, survey, NULL, &list);
+	for (size_t i = 0; i < list.n; i++)
+		names_warn(&list.at[i], !text_eq(list.at[i].member, manager), warnings);
+}
+
+void move_advice_add_moved_names(const struct command_env *env, const struct name_survey *survey,
+	const struct node_scan *scan, size_t max, json *warnings)
+{
+	const struct planner *planner = node_scan_planner(scan);
+	CLEANUP(findings_done) struct findings list = {0};
+	CLEANUP(noderange_list_done) struct noderange_list nodes = {0};
+	CLEANUP(bitset_done) struct bitset receivers = BITSET_INIT;
+	const struct planner_move *moves;
+	uint32_t number;
+
+	if (!survey)
+		return;
+	for (size_t i = 0, n = planner_moves(planner, &moves); i < MIN(n, max); i++) {
+		const char *node = node_scan_node_name(scan, moves[i].node);
+
+		if (noderange_list_add(&nodes, node, strlen(node), &number) >= 0)
+			bitset_add(&receivers, moves[i].to);
+	}
+	names_find(env, survey, &nodes, &list);
+	for (size_t i = 0; i < list.n; i++) {
+		const uint32_t member = node_scan_member(scan, list.at[i].member);
+
+		names_warn(&list.at[i], member != PLANNER_NOBODY && bitset_has(&receivers, member),
+			warnings);
 	}
 }

@@ -1,16 +1,30 @@
 /*
- * Warns before nodes move to a member whose own nodes mostly fail. That is an estimate, which a dark rack also causes, so it
- * refuses nothing.
+ * Warns before nodes move to a member whose own nodes mostly fail, or that resolves the names of their BMCs differently. These are
+ * estimates, which a dark rack or a slow name server also causes, so they refuse nothing.
  */
 #ifndef COMMAND_MOVE_ADVICE_H
 #define COMMAND_MOVE_ADVICE_H
 
+#include "io/loop.h"
 #include "wire/json.h"
 
+struct command;
 struct command_env;
+struct name_survey;
 struct node_scan;
 
 /* Adds a text to the array for each such member to which the scan moves nodes. */
 void move_advice_add(const struct command_env *env, const struct node_scan *scan, json *warnings);
+
+/* Has the members resolve the names of the BMCs of a manager's nodes, as name_survey_new() does. NULL: there is nothing to wait
+ * for, and done is not called. */
+struct name_survey *move_advice_resolve(
+	struct command *cmd, const char *manager, loop_fn *done, void *arg);
+/* Adds the warnings of such a survey, which may be NULL, when all nodes leave that manager. */
+void move_advice_add_names(const struct command_env *env, const struct name_survey *survey,
+	const char *manager, json *warnings);
+/* The same for the first `max` moves of a scan. */
+void move_advice_add_moved_names(const struct command_env *env, const struct name_survey *survey,
+	const struct node_scan *scan, size_t max, json *warnings);
 
 #endif

@@ -33,8 +33,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "check/bmc_names.h"
-#include "check/check.h"
 #include "check/name_survey.h"
 #include "command/env.h"
 #include "base/log.h"
@@ -45,7 +43,6 @@
 #include "command/move_advice.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
-#include "conf/conf.h"
 #include "status/stop_voters.h"
 #include "core/planner.h"
 #include "core/roster.h"
@@ -112,20 +109,8 @@ static void drain_on_decided(struct command *cmd, json *answer);
 static void drain_add_warnings(const struct drain *d, json *end)
 {
 	CLEANUP(json_freep) json *warnings = json_clone(d->warnings);
-	CLEANUP(findings_done) struct findings names = {0};
 
-	if (d->names)
-		name_survey_add_findings(d->names, &names);
-	findings_finish(&names, d->cmd->env->rt->conf->status.silence);
-	for (size_t i = 0; i < names.n; i++) {
-		const struct finding *f = &names.at[i];
-		CLEANUP(freep) char *text = xasprintf("%s. %s", f->text, f->remedy);
-
-		/* If the drained member is late, the others' answers have nothing to be compared with. */
-		if (!f->silenced && (!text_eq(f->member, d->cmd->name) ||
-					    finding_find(f->id) == FINDING_NAMES_LATE))
-			json_add_str(warnings, text);
-	}
+	move_advice_add_names(d->cmd->env, d->names, d->cmd->name, warnings);
 	if (json_first(warnings))
 		json_set(end, "warnings", TAKE(warnings));
 }
@@ -446,19 +431,13 @@ static void drain_on_names(void *arg)
 	drain_go(d->cmd);
 }
 
-/* True: the members resolve the names of the BMCs first. The nodes of a member that is gone should not wait for that. */
+/* True: the members resolve the names of the BMCs first. */
 static bool drain_awaits_names(struct drain *d)
 {
-	const struct command *cmd = d->cmd;
-	const struct roster_member *m =
-		roster_find(member_roster(cmd->env->parts->member), cmd->name);
-	const struct db *db = command_db(d->cmd, NULL);
-
-	if (d->names || !m || !m->is_active || !db || !bmc_names_may_exist(db, cmd->name))
+	if (d->names)
 		return false;
-	d->names =
-		name_survey_new(cmd->env->check, cmd->name, CHECK_SECONDS_MIN, drain_on_names, d);
-	return true;
+	d->names = move_advice_resolve(d->cmd, d->cmd->name, drain_on_names, d);
+	return d->names != NULL;
 }
 
 static void drain_give_order(struct drain *d)

@@ -32,10 +32,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "check/name_survey.h"
 #include "command/await.h"
 #include "command/command.h"
 #include "command/env.h"
 #include "command/jobs.h"
+#include "command/move_advice.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
 #include "core/features.h"
@@ -64,7 +66,8 @@ struct rebalance {
 	size_t n_moves, at;
 	int64_t n; /* moves that balance */
 	struct jobs *jobs;
-	const char *busy; /* their result */
+	const char *busy;	   /* their result */
+	struct name_survey *names; /* NULL: the names of the BMCs were not resolved */
 	bool dry_run, force;
 	const char *noderange; /* in the message; NULL: all nodes */
 	bool preferences;      /* some of the nodes have an eligible preferred manager */
@@ -259,6 +262,7 @@ static void rebalance_done(void *work)
 
 	node_scan_free(r->scan);
 	jobs_free(r->jobs);
+	name_survey_free(r->names);
 	await_done(&r->await);
 	json_free(r->warnings);
 	free(r->failure);
@@ -471,6 +475,7 @@ static void rebalance_moves_end(struct command *cmd)
 	r->warnings = rebalance_notes(r);
 	if (r->busy)
 		command_note(r->warnings, "%s", r->busy);
+	move_advice_add_moved_names(cmd->env, r->names, r->scan, r->at, r->warnings);
 	if (r->n == 0 && r->assign) {
 		rebalance_finish(r, 0,
 			"nothing to assign: no node without a manager has an active candidate");
@@ -493,17 +498,28 @@ static void rebalance_moves_end(struct command *cmd)
 	}
 }
 
-static void rebalance_on_jobs(const char *busy, void *arg)
+static void rebalance_send_moves(void *arg)
 {
 	static const struct row_stream_ops ops = {
 		"moves", "rebalance", rebalance_move_row, rebalance_moves_end};
+	const struct rebalance *r = arg;
+
+	command_rows(r->cmd, &ops);
+}
+
+static void rebalance_on_jobs(const char *busy, void *arg)
+{
 	struct rebalance *r = arg;
 
 	r->busy = busy;
-	if (busy && !r->dry_run)
+	if (busy && !r->dry_run) {
 		command_failf(r->cmd, "%s (wait, or use --force)", busy);
-	else
-		command_rows(r->cmd, &ops);
+		return;
+	}
+	if (r->dry_run && r->n_moves && member_quorum(r->cmd->env->parts->member))
+		r->names = move_advice_resolve(r->cmd, NULL, rebalance_send_moves, r);
+	if (!r->names)
+		rebalance_send_moves(r);
 }
 
 /* Asks the members that would give up nodes. */

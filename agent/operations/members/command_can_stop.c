@@ -6,7 +6,7 @@
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
  * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h), and has
- * them test their next start (command/roll_call.h).
+ * them test their next start (command/roll_call.h). Meanwhile all members resolve the names of the BMCs (command/move_advice.h).
  * It requests new verdicts on etcd's servers (etcd/health.h), and asks the other members (members/readiness.h). Then it scans
  * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
  */
@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "channel/fanout.h"
+#include "check/name_survey.h"
 #include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -65,7 +66,8 @@ struct can_stop {
 	struct stopping facts;
 	json *warnings;
 	struct roll_call *starts;
-	unsigned questions; /* of jobs and starts, those that are open */
+	struct name_survey *names;
+	unsigned questions; /* of jobs, starts and names, those that are open */
 };
 
 static void can_stop_end_polls(struct can_stop *w)
@@ -83,6 +85,7 @@ void can_stop_free(struct can_stop *w)
 	json_free(w->warnings);
 	jobs_free(w->jobs);
 	roll_call_free(w->starts);
+	name_survey_free(w->names);
 	node_scan_free(w->scan);
 	for (size_t i = 0; i < w->n_others; i++)
 		free(w->others[i].unreached);
@@ -258,6 +261,7 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	}
 	w->warnings = json_new_array();
 	move_advice_add(w->cmd->env, scan, w->warnings);
+	move_advice_add_moved_names(w->cmd->env, w->names, scan, SIZE_MAX, w->warnings);
 	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
 	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
 	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
@@ -423,11 +427,22 @@ static void can_stop_begin(struct command *cmd)
 {
 	struct can_stop *w = cmd->decision;
 
-	if (w->force || !member_quorum(cmd->env->parts->member)) {
+	if (!member_quorum(cmd->env->parts->member)) {
 		can_stop_go(cmd);
 		return;
 	}
-	w->questions = 2;
+	/* A drain decides several times, so it resolves the names itself. */
+	if (!w->facts.drains)
+		w->names = move_advice_resolve(
+			cmd, w->n_named == 1 ? w->without[0] : NULL, can_stop_on_named_answered, w);
+	if (w->names)
+		w->questions++;
+	if (w->force) {
+		if (!w->names)
+			can_stop_go(cmd);
+		return;
+	}
+	w->questions += 2;
 	w->starts = roll_call_new(
 		cmd->env, w->without, w->n_named, false, can_stop_on_named_answered, w);
 	w->jobs = jobs_new(cmd, w->without, w->n_named, JOBS_ALL, can_stop_on_jobs, w);

@@ -205,6 +205,28 @@ def test_a_member_without_any_file_is_not_initialized(dep):
     assert report["differences"] == [{"path": "public", "missing": ["mgt3"], "versions": [["mgt1", "mgt2"]]}]
 
 
+@pytest.mark.takes(15)
+@pytest.mark.parametrize("has_files", [True, False])
+def test_a_member_that_can_offer_no_boot_need_not_be_initialized(dep, has_files):
+    def reported():
+        status = one.agent.collective("status", "--wait", "--timeout", "0", "--json")
+        return {finding["id"] for finding in json.loads(status.out)["findings"]} & {"not_initialized", "site_differs"}
+
+    one, _, three = dep.servers
+    shutil.rmtree(three.etc / "ssh" if has_files else three.files)
+    three.close(443)
+    one.agent.run("nodedefine served collective.managercandidates=mgt1,mgt2 collective.manager=mgt1")
+    try:
+        wait_ok(one.agent)
+        wait_until(lambda: not reported(), DEADLINE, "the status to accept it")
+        for change in ("collective.managercandidates=mgt[1:3]", "-c collective.managercandidates"):
+            one.agent.run(f"nodeattrib served {change}")
+            wait_until(reported, DEADLINE, "the warning")
+            expect_finding("not_initialized", check(one.agent), "mgt3")
+    finally:
+        one.agent.run("noderemove served")
+
+
 def test_services_are_asked_what_a_node_asks(dep):
     one, two, three = dep.servers
     one.close(443)

@@ -1,0 +1,107 @@
+#include "config.h"
+#include "check/offers.h"
+
+#include "api/database.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "check/check.h"
+#include "core/roster.h"
+#include "database/database.h"
+#include "io/loop.h"
+#include "member/member.h"
+#include "model/candidates.h"
+
+#define SLICE 128 /* nodes; each may have a costly expression */
+
+struct offers {
+	const struct check_env *env;
+	json *report;
+	struct loop_defer *slice;
+	uint32_t next;
+	offers_done_fn *done;
+	void *arg;
+};
+
+enum verdict { MAY_OFFER, OFFERS_NOTHING, UNFINISHED };
+
+/* A node without candidates gets offers from all members. */
+static enum verdict offers_visit_nodes(
+	struct offers *o, const struct db *db, struct candidates *candidates, uint32_t self)
+{
+	uint32_t node;
+
+	for (unsigned i = 0; i < SLICE; i++) {
+		const struct bitset *set;
+
+		if (!bitset_next(db_nodes(db), o->next, &node))
+			return o->next ? OFFERS_NOTHING : MAY_OFFER;
+		o->next = node + 1;
+		set = candidates_of(candidates, node, NULL, NULL);
+		if (!set || bitset_has(set, self))
+			return MAY_OFFER;
+	}
+	return UNFINISHED;
+}
+
+static enum verdict offers_continue(struct offers *o, const struct member *member)
+{
+	const struct api_database *database = database_api(o->env->database);
+	const struct roster_member *all[ROSTER_MAX];
+	const unsigned n = roster_list(member_roster(member), 0, NULL, all, ROSTER_MAX);
+	const char *names[ROSTER_MAX];
+	CLEANUP(candidates_freep) struct candidates *candidates = NULL;
+	struct api_age age;
+	const struct db *db = database->read(&age, NULL, database->arg);
+	uint32_t self = n;
+
+	if (!db || n > ROSTER_MAX)
+		return MAY_OFFER;
+	for (uint32_t i = 0; i < n; i++) {
+		names[i] = all[i]->name;
+		if (text_eq(names[i], member_name(member)))
+			self = i;
+	}
+	if (self == n)
+		return MAY_OFFER;
+	candidates = candidates_new(db, names, n);
+	return offers_visit_nodes(o, db, candidates, self);
+}
+
+static void offers_on_slice(void *arg)
+{
+	struct offers *o = arg;
+	const struct member *member = o->env->parts->member;
+	enum verdict verdict = MAY_OFFER;
+	CLEANUP(json_freep) json *report = NULL;
+
+	if (member && report_text(o->report, "problems/initialize"))
+		verdict = offers_continue(o, member);
+	if (verdict == UNFINISHED) {
+		loop_defer_schedule(o->slice);
+		return;
+	}
+	report = TAKE(o->report);
+	if (verdict == OFFERS_NOTHING)
+		json_set_bool(report, "no_offers", true);
+	o->done(report, o->arg);
+}
+
+struct offers *offers_new(
+	const struct check_env *env, const json *report, offers_done_fn *done, void *arg)
+{
+	struct offers *o = xmalloc(sizeof(*o));
+
+	*o = (struct offers){.env = env, .report = json_clone(report), .done = done, .arg = arg};
+	o->slice = loop_low_priority_new(env->rt->loop, offers_on_slice, o);
+	loop_defer_schedule(o->slice);
+	return o;
+}
+
+void offers_free(struct offers *o)
+{
+	if (!o)
+		return;
+	loop_defer_free(o->slice);
+	json_free(o->report);
+	free(o);
+}
