@@ -16,8 +16,8 @@ RECOVERY = 90  # seconds
 Advice = collections.namedtuple("Advice", "id place text")
 
 # A command runs to the end of its clause.
-COMMAND = re.compile(r"(?:: |[Rr]un )((?:systemctl|collective|collectived|chown|chmod|osdeploy) .*?)"
-                     r"(?:[,;.] |\.?$| \(|\)| on | there)")
+COMMAND = re.compile(r"(?:: |[Rr]un )((?:systemctl|collective|collectived|cd|chown|chmod|osdeploy) .*?)"
+                     r"(?:[,;] |\. [A-Z]|\. $|$| \(|\)| on | there)")
 SERVER = r"((?:mgt|sn)\d+)"
 # These only show something, or are for a server that is lost for good, which none is.
 NO_REMEDY = re.compile(r"collective (show|status|check|plan|on --here|etcdctl alarm|rescue|delete)|systemctl status")
