@@ -105,8 +105,8 @@ def _(room, _server, _chance):
 def _(room, _server, _chance):
     """The manual allows that for a member that is no node's candidate, so no remedy is due."""
     server, head = room.service_node, room.heads[0]
-    head.boot.type(f"nodeattrib everything collective.managercandidates={','.join(map(str, room.heads))} && "
-                   f"nodeattrib collective.manager={server} collective.preferredmanager={head} collective.manager={head}")
+    head.boot.type(f"nodeattrib everything collective.managercandidates={','.join(map(str, room.heads))} "
+                   f"collective.preferredmanager={head} collective.manager={head}")
     server.boot.shell("mkdir /root/kept; cd /etc/confluent; mv ssh tls /root/kept; systemctl stop httpd\n"
                       "systemctl restart collectived")
     server.boot.type(f"collective status --wait --timeout {administrator.RECOVERY}")

@@ -142,11 +142,10 @@ class MachineRoom(Room):
         heads = ",".join(map(str, self.heads))
         lines = []
         for index, server in enumerate(self.members):
+            nodes = [*NODES[2 * index:2 * index + 2], f"boots{index + 1}", *(["probe"] if index == 0 else [])]
             candidates = heads if server in self.heads else f"{server},{heads}"
-            lines += [f"nodeattrib {','.join(NODES[2 * index:2 * index + 2])} collective.managercandidates={candidates} "
-                      f"collective.manager={server} collective.preferredmanager={server}",
-                      f"nodeattrib boots{index + 1} collective.managercandidates={server},{heads} "
-                      f"collective.manager={server} collective.preferredmanager={server}"]
+            lines.append(f"nodeattrib {','.join(nodes)} collective.managercandidates={candidates} "
+                         f"collective.manager={server} collective.preferredmanager={server}")
         return " && ".join(lines)
 
     # names and links
