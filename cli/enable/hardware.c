@@ -338,6 +338,9 @@ static int hardware_enable(struct call *call)
 	}
 	if (hardware_plan_enable(&state.facts, &steps, &err) < 0)
 		return command_failed(call, err.text);
+	/* Before its first load, the folder is still given to confluent's user by the steps. */
+	if (state.facts.loaded && hardware_folder_check_access(&state.confluent, &err) < 0)
+		return command_failed(call, err.text);
 	hardware_forget_dump();
 	status = enable_run(call, &state, steps);
 	hardware_forget_dump();

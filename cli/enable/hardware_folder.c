@@ -16,14 +16,11 @@
 #include "cli/backup/restore_files.h"
 #include "cli/enable/hardware_settings.h"
 
-#define USUAL	     SYSCONFDIR "/confluent"
 #define SETTINGS     "service.cfg"
 #define SETTINGS_MAX ((size_t)1 << 20)
 #define GLOBALS	     "globals"	  /* in cfg/: the master key and the UUID */
 #define MEMBERS	     "collective" /* in cfg/ */
 #define GLOBALS_MAX  ((size_t)64 << 20)
-#define KEY	     "privkey.pem"
-#define CERTIFICATE  "srvcert.pem"
 
 /* ---- what is there ---- */
 
@@ -68,12 +65,12 @@ bool hardware_folder_has(const struct hardware_folder *f, const char *prefix)
 
 bool hardware_folder_archived(const struct hardware_folder *f)
 {
-	return folder_exists(f, HARDWARE_ARCHIVE);
+	return folder_exists(f, CONFLUENT_ARCHIVE);
 }
 
 bool hardware_folder_has_certificate(const struct hardware_folder *f)
 {
-	return folder_exists(f, KEY) && folder_exists(f, CERTIFICATE);
+	return folder_exists(f, CONFLUENT_KEY) && folder_exists(f, CONFLUENT_CERTIFICATE);
 }
 
 /* Returns 1 and the new text if service.cfg has to change, else 0. port 0: the changes are undone. */
@@ -106,8 +103,22 @@ bool hardware_folder_edited(const struct hardware_folder *f)
 
 bool hardware_folder_prepared(const struct hardware_folder *f)
 {
-	return hardware_folder_archived(f) && folder_exists(f, "cfg") &&
-	       hardware_folder_has_certificate(f) && folder_settings_differ(f, f->port) == 0;
+	return hardware_folder_archived(f) &&
+	       confluent_folder_check_contents(f->path, f->port, NULL) == 0 &&
+	       folder_settings_differ(f, f->port) == 0;
+}
+
+int hardware_folder_check_access(const struct hardware_folder *f, struct err *err)
+{
+	CLEANUP(freep) char *commands = NULL;
+	struct err why = {""};
+
+	/* As in folder_give(), no other folder is to be given away. */
+	if (!text_eq(f->path, CONFLUENT_FOLDER) ||
+		confluent_folder_check_access(f->path, f->user.uid, f->user.gid, &commands, &why) ==
+			0)
+		return 0;
+	return err_set(err, -EACCES, "%s: %s", why.text, commands);
 }
 
 /* ---- confluent's user ---- */
@@ -118,10 +129,10 @@ static int folder_give(const struct hardware_folder *f, struct err *err)
 {
 	int fd, rc = 0;
 
-	if (!text_eq(f->path, USUAL))
+	if (!text_eq(f->path, CONFLUENT_FOLDER))
 		return 0;
-	fd = open(USUAL "/cfg", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	if (chown(USUAL, f->user.uid, (gid_t)-1) < 0 ||
+	fd = open(CONFLUENT_FOLDER "/cfg", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (chown(CONFLUENT_FOLDER, f->user.uid, (gid_t)-1) < 0 ||
 		(fd >= 0 && fchown(fd, f->user.uid, (gid_t)-1) < 0))
 		rc = err_errno(
 			err, -errno, "cannot make confluent's user the owner of %s", f->path);
@@ -169,7 +180,7 @@ static int folder_make_cfg(
 {
 	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
 	CLEANUP(freep) char *part = file_join(f->path, "cfg.part");
-	CLEANUP(freep) char *archive = file_join(f->path, HARDWARE_ARCHIVE);
+	CLEANUP(freep) char *archive = file_join(f->path, CONFLUENT_ARCHIVE);
 	int rc = file_remove_folder(part, err);
 
 	if (rc < 0 || file_exists(cfg))
@@ -200,7 +211,7 @@ static int folder_write_settings(const struct hardware_folder *f, int port, stru
 static int folder_prepare(const struct hardware_folder *f, const char *name, struct err *err)
 {
 	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
-	CLEANUP(freep) char *archive = file_join(f->path, HARDWARE_ARCHIVE);
+	CLEANUP(freep) char *archive = file_join(f->path, CONFLUENT_ARCHIVE);
 	CLEANUP(freep) char *myname = file_join(cfg, "myname");
 	int rc = folder_make_cfg(f, NULL, err);
 
@@ -233,7 +244,7 @@ static int folder_restore(const struct hardware_folder *f, const char *name UNUS
 {
 	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
 	CLEANUP(freep) char *part = file_join(f->path, "cfg.part");
-	CLEANUP(freep) char *archive = file_join(f->path, HARDWARE_ARCHIVE);
+	CLEANUP(freep) char *archive = file_join(f->path, CONFLUENT_ARCHIVE);
 	int rc = file_remove_folder(part, err);
 
 	if (rc < 0 || !file_exists(archive))
@@ -322,8 +333,8 @@ int hardware_folder_dump(
 static int folder_place_certificate(
 	const struct hardware_folder *f, const char *name UNUSED, struct err *err)
 {
-	static const char *const names[] = {KEY, CERTIFICATE};
-	CLEANUP(freep) char *certificate = file_join(f->path, CERTIFICATE);
+	static const char *const names[] = {CONFLUENT_KEY, CONFLUENT_CERTIFICATE};
+	CLEANUP(freep) char *certificate = file_join(f->path, CONFLUENT_CERTIFICATE);
 	int rc = file_remove(certificate, err);
 
 	for (size_t i = 0; i < ARRAY_SIZE(names) && rc == 0; i++) {
@@ -339,8 +350,8 @@ static int folder_place_certificate(
 
 int hardware_folder_certificate(const struct hardware_folder *f, struct err *err)
 {
-	CLEANUP(freep) char *key = file_join(f->path, KEY ".made");
-	CLEANUP(freep) char *certificate = file_join(f->path, CERTIFICATE ".made");
+	CLEANUP(freep) char *key = file_join(f->path, CONFLUENT_KEY ".made");
+	CLEANUP(freep) char *certificate = file_join(f->path, CONFLUENT_CERTIFICATE ".made");
 	int rc;
 
 	if (hardware_folder_has_certificate(f))
@@ -367,7 +378,7 @@ static int folder_check_settings(void *arg, struct err *err)
 	const char *folder = real ? dirname(real) : f->path;
 
 	if (rc > 0 && faccessat(AT_FDCWD, folder, W_OK, AT_EACCESS) < 0 && errno != ENOENT &&
-		(errno != EACCES || !text_eq(folder, USUAL)))
+		(errno != EACCES || !text_eq(folder, CONFLUENT_FOLDER)))
 		return err_errno(
 			err, -errno, "confluent's user can't replace %s in %s", SETTINGS, folder);
 	return MIN(rc, 0);

@@ -13,8 +13,8 @@
 #include "base/err.h"
 #include "base/macros.h"
 #include "cli/enable/hardware_server.h"
+#include "wire/confluent_folder.h"
 
-#define HARDWARE_ARCHIVE "cfg.before-collective"
 /* Has the list of members that the archive had, if confluent was in its own collective mode. */
 #define HARDWARE_FORMER_MEMBERS "cfg.former-members"
 
@@ -34,6 +34,8 @@ bool hardware_folder_has_certificate(const struct hardware_folder *f);
 bool hardware_folder_edited(const struct hardware_folder *f);
 /* True: hardware_folder_prepare() has nothing to do, apart from the name. */
 bool hardware_folder_prepared(const struct hardware_folder *f);
+/* An error: confluent would not start with these owners and modes. The text has the commands that correct them. */
+int hardware_folder_check_access(const struct hardware_folder *f, struct err *err) MUST_CHECK;
 
 /* Runs confluentdbutil. `to` is replaced by a folder that only confluent's user can enter. */
 int hardware_folder_dump(const struct hardware_folder *f, const char *tool, const char *to,

@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "wire/confluent_folder.h"
 #include "wire/service_cfg.h"
 
 #define SECTION	 "[socket]"
@@ -48,9 +49,9 @@ static void settings_add_block(
 	if (b->len > 0 && b->data[b->len - 1] != '\n')
 		settings_add(b, eol, strlen(eol));
 	(void)!buf_printf(b,
-		BEGIN "%s%s%s%.*sbindhost = ::ffff:127.0.0.1%s%.*sbindport = %d%s" END "%s", eol,
-		section ? SECTION : "", section ? eol : "", indent, next, eol, indent, next, port,
-		eol, eol);
+		BEGIN "%s%s%s%.*sbindhost = " CONFLUENT_BINDHOST "%s%.*sbindport = %d%s" END "%s",
+		eol, section ? SECTION : "", section ? eol : "", indent, next, eol, indent, next,
+		port, eol, eol);
 }
 
 char *hardware_settings_apply(const char *text, int port)

@@ -278,7 +278,7 @@ const struct hardware_action hardware_enable_actions[] = {
 	{STEP_KEY, "master-key", "take over confluent's master key, which decrypts its SSH keys",
 		step_key},
 	{STEP_FOLLOW, "follow",
-		"stop confluent, archive its database as " HARDWARE_ARCHIVE
+		"stop confluent, archive its database as " CONFLUENT_ARCHIVE
 		", and move its port to loopback in service.cfg",
 		step_follow},
 	{STEP_BRIDGE, "bridge",
@@ -334,10 +334,10 @@ int hardware_check_steps(unsigned steps, const struct hardware_state *state)
 	if (hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, NULL) == 0 &&
 		files.members)
 		json_set(input, "members", TAKE(files.members));
-	/* after an interrupted command, etcd and confluent themselves may have their ports */
+	/* After an interrupted command, or with a new service.cfg, etcd and confluent themselves may have their ports. */
 	if (steps & STEP_IMPORT && steps & STEP_DROPIN && !state->facts.member)
 		json_set_bool(input, "founds", true);
-	if (steps & STEP_FOLLOW && !state->facts.edited)
+	if (steps & STEP_FOLLOW && !state->facts.edited && !state->facts.loaded)
 		json_set_bool(input, "follows", true);
 	if (server_agent_try("--try-server", input, &answer, &err) < 0)
 		return command_failed(state->call, err.text);

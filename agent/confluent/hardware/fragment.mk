@@ -21,4 +21,5 @@ agent_libagent_a_SOURCES += \
 	%D%/setup.c %D%/setup.h \
 	%D%/supply.h \
 	%D%/tunnel.c %D%/tunnel.h \
+	%D%/unit_user.c %D%/unit_user.h \
 	%D%/user_connect.c %D%/user_connect.h

@@ -1,6 +1,9 @@
 #include "config.h"
 #include "hardware/setup.h"
 
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -8,13 +11,19 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/writes.h"
+#include "bridge/enabled.h"
 #include "conf/conf.h"
+#include "hardware/unit_user.h"
 #include "io/worker.h"
+#include "wire/confluent_folder.h"
 
 #define DROPIN	      "/etc/systemd/system/confluent.service.d/collective.conf"
 #define DROPIN_SOCKET RUNDIR "/confluent-hardware/run/api.sock"
 /* Begins a line of each drop-in but that of 0.2.0. */
-#define DROPIN_MODE "# mode:"
+#define DROPIN_MODE    "# mode:"
+#define DROPIN_FOLLOWS "\n" DROPIN_MODE " following\n"
+/* The drop-ins of all releases have this line. */
+#define DROPIN_BIND "\nBindPaths=/run/confluent-hardware/run:/run/confluent\n"
 /* In the state folder; has the path of the socket. */
 #define REMEMBERED "hardware"
 #define READ_MAX   ((size_t)64 << 10)
@@ -54,4 +63,69 @@ bool setup_is_outdated(const struct conf *conf)
 	return setup_is_confluent(conf) && file_read(DROPIN, &dropin, NULL) == 0 &&
 	       !text_starts(buf_cstr(&dropin), DROPIN_MODE) &&
 	       !strstr(buf_cstr(&dropin), "\n" DROPIN_MODE);
+}
+
+/* ---- the next start ---- */
+
+bool setup_can_rehearse(const struct conf *conf)
+{
+	return setup_is_confluent(conf) && text_eq(conf->hardware.folder, CONFLUENT_FOLDER);
+}
+
+/* `enable` replaces a drop-in that differs in any way. That of an earlier release still works, and must not refuse a stop. */
+static int setup_check_dropin(bool follows, struct err *err)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(READ_MAX);
+	int rc = file_read(DROPIN, &text, err);
+
+	if (rc == -ENOENT)
+		return err_set(err, rc, DROPIN " is missing");
+	if (rc < 0)
+		return rc;
+	if (!strstr(buf_cstr(&text), DROPIN_BIND) ||
+		(follows && !strstr(buf_cstr(&text), DROPIN_FOLLOWS)))
+		return err_set(err, -EINVAL, DROPIN " was changed");
+	return 0;
+}
+
+/* This binds the port instead of connecting, because confluent logs a traceback for each connection that does not log in. A socket
+ * with SO_REUSEADDR that does not listen keeps nobody from the port. */
+static bool setup_port_is_closed(int port)
+{
+	const struct sockaddr_in address = {.sin_family = AF_INET,
+		.sin_port = htons((uint16_t)port),
+		.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	CLEANUP(closep) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+	       bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
+}
+
+void setup_rehearse(const char *config_dir, int port, struct setup_rehearsal *ret)
+{
+	CLEANUP(freep) char *key = file_join(config_dir, BRIDGE_MASTER_KEY_FILE);
+	CLEANUP(freep) char *commands = NULL;
+	const bool follows = file_exists(key);
+	uid_t uid;
+	gid_t gid;
+	int rc = 0;
+
+	*ret = (struct setup_rehearsal){.port_closed = false};
+	/* Without its drop-in, only the socket shows that a confluent is fed. */
+	if (!follows && !file_exists(DROPIN_SOCKET))
+		return;
+	/* Where confluent is not installed, `enable` can't help. */
+	if (unit_user_find("", "confluent.service", &uid, &gid) < 0)
+		return;
+	if (follows)
+		rc = confluent_folder_check_access(
+			CONFLUENT_FOLDER, uid, gid, &commands, &ret->error);
+	if (rc == 0)
+		rc = setup_check_dropin(follows, &ret->error);
+	if (rc == 0 && follows)
+		rc = confluent_folder_check_contents(CONFLUENT_FOLDER, port, &ret->error);
+	if (rc < 0)
+		snprintf(ret->remedy, sizeof(ret->remedy), "%s%scollective hardware enable --yes%s",
+			commands ? commands : "", commands ? " && " : "", follows ? "" : " --feed");
+	ret->port_closed = follows && setup_port_is_closed(port);
 }

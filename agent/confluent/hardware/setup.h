@@ -2,11 +2,15 @@
  * Whether this server is meant to have a program for hardware. The socket can't tell: /run is empty after a boot, and systemd
  * removes the folder of a service that is stopped. For confluent the drop-in of `collective hardware enable` tells. A program at
  * another socket is remembered in the state folder once it has answered.
+ *
+ * Configuration management may undo what `enable` has done. A running confluent does not notice, so its next start is rehearsed.
  */
 #ifndef HARDWARE_SETUP_H
 #define HARDWARE_SETUP_H
 
 #include <stdbool.h>
+
+#include "base/err.h"
 
 struct conf;
 struct worker;
@@ -16,5 +20,16 @@ bool setup_exists(const struct conf *conf);
 void setup_remember(const struct conf *conf, struct worker *disk);
 /* Confluent is fed only because `collective hardware enable` was not repeated after the upgrade from 0.2.0. */
 bool setup_is_outdated(const struct conf *conf);
+
+struct setup_rehearsal {
+	struct err error; /* "": confluent would work after its next start, or is not set up */
+	char remedy[512]; /* a line for a shell */
+	bool port_closed; /* confluent is to follow, but nothing listens at its port now */
+};
+
+/* False: confluent's socket or folder is not where `enable` puts it, so the rehearsal does not apply. */
+bool setup_can_rehearse(const struct conf *conf);
+/* Blocks on the disk and on the name service. Any thread may call it. */
+void setup_rehearse(const char *config_dir, int port, struct setup_rehearsal *ret);
 
 #endif

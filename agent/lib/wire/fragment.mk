@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/confluent_folder.c %D%/confluent_folder.h \
 	%D%/envelope.c %D%/envelope.h \
 	%D%/fields.c %D%/fields.h \
 	%D%/frame.c %D%/frame.h \

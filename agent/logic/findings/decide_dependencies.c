@@ -325,6 +325,26 @@ void decide_hardware(const struct facts *f, enum finding_id id, struct findings 
 		findings_add_own(f, id, list, f->depends.hardware_error);
 }
 
+void decide_confluent_setup(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct dependencies *d = &f->depends;
+	bool works = !d->confluent_down && !d->closed_port;
+	CLEANUP(freep) char *detail = NULL;
+
+	if (!d->setup_error)
+		return;
+	detail = xasprintf("%s: %s", works ? "would not work after a restart" : "does not work",
+		d->setup_error);
+	finding_set_remedy(
+		findings_add(list, id, f->name, 0, detail), "On %s: %s", f->name, d->setup_remedy);
+}
+
+void decide_confluent_port(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	if (f->depends.closed_port)
+		findings_add(list, id, f->name, (size_t)f->depends.closed_port, NULL);
+}
+
 void decide_confluent_unused(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (!f->depends.confluent_unused)

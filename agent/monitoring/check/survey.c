@@ -178,6 +178,25 @@ static void judge_versions(const struct check_survey *s, struct findings *list)
 	finding_rows[FINDING_VERSIONS].decide(&facts, FINDING_VERSIONS, list);
 }
 
+/* The members test confluent's setup all the time, and share the result. */
+static void judge_setups(const struct check_survey *s, struct findings *list)
+{
+	CLEANUP(gather_done) struct gather g = {0};
+
+	status_decide(check_env(s->check)->status, &g);
+	for (size_t i = 0; i < g.findings.n; i++) {
+		const struct finding *f = &g.findings.at[i];
+		enum finding_id id = finding_find(f->id);
+		struct finding *copy;
+
+		if (id != FINDING_CONFLUENT_SETUP && id != FINDING_CONFLUENT_PORT)
+			continue;
+		copy = findings_add_copy(list, f->id, finding_rows[id].level, f->member, f->text,
+			f->remedy, f->command);
+		copy->silenced = f->silenced;
+	}
+}
+
 static void judge_all(const struct check_survey *s, struct findings *list)
 {
 	const struct check_env *env = check_env(s->check);
@@ -186,6 +205,7 @@ static void judge_all(const struct check_survey *s, struct findings *list)
 
 	for (size_t i = 0; i < s->n; i++)
 		judge_member(s, &s->members[i], list);
+	judge_setups(s, list);
 	judge_versions(s, list);
 	if (differences_count(s->differences))
 		findings_add(

@@ -98,11 +98,13 @@ static void check_units(bool builtin_etcd, bool confluent, bool follows, struct 
 void boot_units_check(const char *config_dir, bool builtin_etcd, struct boot_units *ret)
 {
 	CLEANUP(freep) char *key = file_join(config_dir, BRIDGE_MASTER_KEY_FILE);
-	bool confluent;
+	bool follows;
 
 	*ret = (struct boot_units){"", ""};
 	if (!runs_as_unit())
 		return;
-	confluent = file_exists(LOCAL_UNITS "/confluent.service.d/collective.conf");
-	check_units(builtin_etcd, confluent, confluent && file_exists(key), ret);
+	follows = file_exists(key);
+	check_units(builtin_etcd,
+		follows || file_exists(LOCAL_UNITS "/confluent.service.d/collective.conf"), follows,
+		ret);
 }

@@ -16,6 +16,8 @@
 #include "events/hooks_find.h"
 #include "events/hooks_results.h"
 #include "findings/dependencies.h"
+#include "hardware/hardware.h"
+#include "hardware/setup.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
 #include "io/loop.h"
@@ -43,9 +45,12 @@ struct poll {
 		*failures; /* afterwards: those whose programs have not changed have no event */
 	size_t n_failures;
 	struct next_start start;
+	int confluent_port; /* 0: its start is not rehearsed */
+	bool confluent_ran; /* when the poll began */
 	struct found {
 		struct disk_facts disks[DISKS];
 		struct next_start_errors start;
+		struct setup_rehearsal setup;
 		struct boot_units units;
 		struct err hook_refused;
 		size_t hooks_refused;
@@ -67,7 +72,9 @@ struct local_files {
 	struct next_access *access;
 	uint64_t tested_stamp, working_stamp;
 	struct next_start_errors start; /* of the last poll that has ended */
-	bool start_error_lasts;		/* files are replaced in several steps */
+	struct setup_rehearsal setup;	/* likewise */
+	bool setup_error_lasts;
+	bool start_error_lasts; /* files are replaced in several steps */
 	usec_t asked_at,
 		facts_at; /* when the last poll on request began, and the last that has ended */
 	char *pems[PEMS]; /* parsed only when they change */
@@ -151,6 +158,8 @@ static int poll_run(void *data, struct err *err UNUSED)
 
 	poll_disks(p);
 	next_start_check(&p->start, &p->found.start);
+	if (p->confluent_port)
+		setup_rehearse(p->folders[DISK_CONFIG], p->confluent_port, &p->found.setup);
 	boot_units_check(p->folders[DISK_CONFIG], p->folders[DISK_ETCD] != NULL, &p->found.units);
 	poll_hooks(p);
 	p->found.confluent = file_exists(CONFLUENT);
@@ -201,16 +210,32 @@ static bool local_files_is_asked(const struct local_files *f)
 	return f->asked_at != f->facts_at;
 }
 
+/* A confluent that is down or starting has no port either, and has findings of its own. */
+static bool local_files_confluent_runs(const struct local_files *f)
+{
+	return f->parts->hardware && !hardware_error(f->parts->hardware);
+}
+
+static bool setup_has_fault(const struct setup_rehearsal *setup)
+{
+	return *setup->error.text || setup->port_closed;
+}
+
 static void local_files_end_poll(struct local_files *f)
 {
 	bool failed = *f->start.conf.text || *f->start.files.text || *f->start.other.text;
 	bool fails = *f->found.start.conf.text || *f->found.start.files.text ||
 		     *f->found.start.other.text;
+	bool setup_failed = setup_has_fault(&f->setup);
+	bool setup_fails = setup_has_fault(&f->found.setup);
+	bool is_new = (fails && !failed) || (setup_fails && !setup_failed);
 
+	f->setup = f->found.setup;
+	f->setup_error_lasts = setup_fails && (setup_failed || local_files_is_asked(f));
 	f->start = f->found.start;
 	f->start_error_lasts = fails && (failed || local_files_is_asked(f));
 	f->facts_at = f->asked_at;
-	loop_timer_after(f->timer, fails && !failed ? AGAIN : PERIOD);
+	loop_timer_after(f->timer, is_new ? AGAIN : PERIOD);
 }
 
 static void local_files_on_access(int rc, const char *why, void *arg)
@@ -260,6 +285,7 @@ static void local_files_on_polled(int rc, const char *why UNUSED, void *arg)
 	f->start_cache = p->start.cache;
 	p->start.cache = (struct next_start_cache){0};
 	f->found = p->found;
+	f->found.setup.port_closed &= p->confluent_ran;
 	for (size_t i = 0; i < p->n_failures; i++) {
 		if (p->failures[i].event)
 			hooks_failures_forget(hooks_failures(f->hooks), &p->failures[i]);
@@ -294,6 +320,8 @@ static void local_files_on_timer(void *arg)
 	next_start_init(&p->start, f->rt, member_prefix(f->parts->member),
 		f->parts->cluster && cluster_etcd_runs(f->parts->cluster));
 	p->start.thorough = local_files_is_asked(f);
+	p->confluent_port = setup_can_rehearse(f->rt->conf) ? f->rt->conf->hardware.port : 0;
+	p->confluent_ran = local_files_confluent_runs(f);
 	p->start.cache = f->start_cache;
 	f->start_cache = (struct next_start_cache){0};
 	for (size_t i = 0; i < DISKS; i++)
@@ -342,6 +370,13 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 		ret->unsafe_path = f->start.unsafe.text;
 	ret->file_remedy = f->start.remedy;
 	ret->start_remedy = f->start.remedy;
+	if (f->setup_error_lasts) {
+		ret->setup_error = gather_nonempty(f->setup.error.text);
+		ret->setup_remedy = f->setup.remedy;
+		ret->confluent_down = !local_files_confluent_runs(f);
+	}
+	if (f->setup_error_lasts && f->setup.port_closed && local_files_confluent_runs(f))
+		ret->closed_port = f->rt->conf->hardware.port;
 	ret->units_disabled = gather_nonempty(f->found.units.disabled);
 	ret->units_masked = gather_nonempty(f->found.units.masked);
 	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];

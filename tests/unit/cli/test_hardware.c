@@ -295,7 +295,7 @@ static void expect_prepared(const struct hardware_folder *f)
 	expect("cfg/collective.db", NULL);
 	expect("cfg/globals.db", "their master key");
 	expect("cfg/myname", "mgt1");
-	expect(HARDWARE_ARCHIVE "/nodes", "their nodes");
+	expect(CONFLUENT_ARCHIVE "/nodes", "their nodes");
 	expect("privkey.pem", "their key");
 	expect("service.cfg", "[http]\n" BLOCK);
 }
@@ -336,7 +336,7 @@ START_TEST(an_interrupted_change_of_the_database_goes_on_in_either_direction)
 {
 	const struct hardware_folder f = put_confluents();
 	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
-	CLEANUP(freep) char *archive = file_join(folder, HARDWARE_ARCHIVE);
+	CLEANUP(freep) char *archive = file_join(folder, CONFLUENT_ARCHIVE);
 
 	ck_assert_int_eq(rename(cfg, archive), 0);
 	put("cfg.part/globals.db", "their mas");

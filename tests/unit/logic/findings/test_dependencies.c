@@ -248,6 +248,16 @@ START_TEST(confluent)
 	ck_assert_uint_eq(decide(), 0);
 	d->hardware_error_age++;
 	expect_finding("hardware", "mgt1: it refuses bmc of n1");
+	d->closed_port = 13004;
+	expect_finding("confluent_port", "is not listening on port 13004");
+	d->setup_error = "the drop-in is missing";
+	d->setup_remedy = "collective hardware enable --yes --feed";
+	expect_finding("confluent_setup", "after a restart: the drop-in is missing");
+	ck_assert_str_eq(list.at[0].remedy, "On mgt1: collective hardware enable --yes --feed");
+	d->setup_error = "the drop-in is missing";
+	d->setup_remedy = "collective hardware enable --yes";
+	d->confluent_down = true;
+	expect_finding("confluent_setup", "and does not work: the drop-in is missing");
 	d->confluent_unused = true;
 	expect_finding("confluent_unused", "confluent is installed on mgt1");
 	ck_assert_int_eq(list.at[0].level, LEVEL_NOTICE);

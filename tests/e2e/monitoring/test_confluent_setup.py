@@ -1,0 +1,118 @@
+"""Configuration management undoes what `collective hardware enable` has done. The real confluent runs under systemd."""
+
+import json
+
+import pytest
+
+from harness.confluent_machine import Room
+from harness.confluent_steps import DEADLINE, enable, repeat
+from harness.wait import wait_until
+
+pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
+
+TEMPLATE = "printf '[http]\\nbindport = 4005\\n' | install -m {} /dev/stdin /etc/confluent/service.cfg"
+PURGE = "rm -r /etc/systemd/system/*.service.d; systemctl daemon-reload"
+RESTART = "systemctl restart confluent || true"
+GREETS = """python3 -c '
+import socket, ssl
+remote = ssl._create_unverified_context().wrap_socket(socket.create_connection(("mgt2", 13001), 5))
+assert b"Confluent -- v" in remote.makefile("rb").read(22)'
+"""
+
+
+class TwoServers(Room):
+    NAMES = "mgt1", "mgt2"
+
+
+@pytest.fixture(name="site", scope="module")
+def make_site():
+    room = TwoServers()
+    try:
+        room.boot()
+        mgt1, mgt2 = room.servers.values()
+        enable(mgt1)
+        enable(mgt2)
+        mgt1.type("collective invite mgt2 | ssh mgt2 /usr/bin/collective join mgt1 -i -")
+        mgt1.type("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
+        yield room
+    finally:
+        print("".join(server.dump() for server in room.servers.values()))
+        room.close()
+
+
+def warnings(server, command="status"):
+    answer = json.loads(server.login(f"collective {command} --json")[1])
+    return [finding for finding in answer["findings"] if finding["level"] != "notice"]
+
+
+def wait_for(server, wanted):
+    def only_finding():
+        found = [finding for finding in warnings(server) if finding["id"] != "stranded"]
+        assert [finding["id"] for finding in found] == [wanted], found
+        return found[0]
+    return wait_until(only_finding, 60, wanted, every=1)
+
+
+def wait_until_well(room):
+    mgt1, mgt2 = room.servers.values()
+    repeat(mgt2, "collective status --wait --timeout 20")
+    wait_until(lambda: warnings(mgt1) == [], DEADLINE, "mgt2 to share that", every=1)
+    repeat(mgt1, GREETS)
+    repeat(mgt1, "collective status --can-stop mgt2")
+
+
+def follow(room, finding):
+    assert finding["remedy"].startswith("On mgt2: ")
+    room.servers["mgt2"].type(finding["remedy"].removeprefix("On mgt2: "))
+    wait_until_well(room)
+
+
+def reboot(room, name):
+    former = room.servers[name]
+    former.kill()
+    former.names.close()
+    room.servers[name] = room.SERVER(room, name, former.host)
+    wait_until(lambda: room.servers[name].ask("systemctl", "is-active", "collectived")[0] == 0, DEADLINE, "the boot")
+
+
+@pytest.mark.takes(40)
+@pytest.mark.parametrize("event, then", [
+    pytest.param(TEMPLATE.format(644), "", id="template"),
+    pytest.param(TEMPLATE.format(600), RESTART, id="secret template, restart"),
+    pytest.param(PURGE, RESTART, id="purge, restart"),
+    pytest.param(PURGE + "; rm /etc/confluent/service.cfg", "reboot", id="purge, reboot"),
+    pytest.param("chown -R root: /etc/confluent", "systemctl restart collectived", id="owner"),
+    pytest.param("chown -R root: /etc/confluent; chmod -R a-w,go= /etc/confluent", "reboot", id="modes, reboot"),
+])
+def test_a_lost_setup_refuses_the_stop_until_its_remedy_is_followed(site, event, then):
+    wait_until_well(site)
+    mgt1, mgt2 = site.servers.values()
+    mgt2.type(event)
+    status, out, err = mgt1.login("collective status --can-stop mgt2")
+    assert status != 0 and "has lost its setup" in out + err, out + err
+    if then == "reboot":
+        reboot(site, "mgt2")
+    elif then:
+        mgt2.type(then)
+    finding = wait_for(mgt1, "confluent_setup")
+    assert "confluent_setup" in [row["id"] for row in warnings(mgt1, "check")]
+    follow(site, finding)
+
+
+@pytest.mark.takes(40)
+def test_confluent_was_started_with_a_file_that_has_been_corrected_since(site):
+    wait_until_well(site)
+    mgt1, mgt2 = site.servers.values()
+    mgt2.type("mv /etc/confluent/service.cfg /root; systemctl restart confluent; mv /root/service.cfg /etc/confluent")
+    follow(site, wait_for(mgt1, "confluent_port"))
+
+
+@pytest.mark.takes(40)
+def test_a_fed_confluent_stays_fed(site):
+    mgt1, mgt2 = site.servers.values()
+    mgt2.type("collective hardware enable --yes --feed")
+    repeat(mgt2, "collective status --wait --timeout 20")
+    mgt2.type(PURGE)
+    mgt2.type(wait_for(mgt1, "confluent_setup")["remedy"].removeprefix("On mgt2: "))
+    repeat(mgt2, "collective status --wait --timeout 20")
+    assert json.loads(mgt2.type("collective hardware show --json"))["mode"] == "fed"
