@@ -46,13 +46,21 @@ def status(server):
 
 
 def statuses(room):
+    """Notes the findings that are new, for the report of a failure."""
     running = room.running
-    return dict(zip(running, together(status, running))) if running else {}
+    answers = dict(zip(running, together(status, running))) if running else {}
+    findings = {advice[:2]: advice.text for advice in advice_of(answers)}
+    for key in findings.keys() - room.findings:
+        room.note(f"finding {key[0]}: {findings[key]}")
+    for key in room.findings - findings.keys():
+        room.note(f"finding {key[0]} of {key[1]} has ended")
+    room.findings = set(findings)
+    return answers
 
 
 def can_stop(room, server):
-    """Whether any member says that the server can be stopped, or that the collective can lose any server."""
-    if any(answer.get("tolerated") for answer in statuses(room).values()):
+    """Whether any member says that the server can be stopped, or is OK because it can lose any server."""
+    if any(answer["verdict"] == "ok" and answer["tolerated"] for answer in statuses(room).values()):
         return True
     answer = server.boot.ask("collective", "status", "--can-stop", server.name)
     room.note(f"--can-stop {server}: {answer}")
@@ -74,6 +82,8 @@ def action_for(room, advice):
     server = next((one for one in room.running if one.name == place), None)
     lines = [line for words, line in WORDS.items() if re.search(words, advice.text)]
     lines += [line for line in COMMAND.findall(advice.text) if not NO_REMEDY.match(line)]
+    # This one asks for confirmation.
+    lines = [re.sub(r"hardware enable$", "hardware enable --yes", line) for line in lines]
     return (server, lines[0]) if server and lines else None
 
 
@@ -103,9 +113,6 @@ def recover(room):
         if not room.changes and is_ok(room, answers):
             return
         now, advice = time.monotonic(), advice_of(answers)
-        for one in dict.fromkeys(advice):
-            if one[:2] not in first_seen:
-                room.note(f"finding {one.id}: {one.text}")
         first_seen = {one[:2]: first_seen.get(one[:2], now) for one in advice}
         actions = [action_for(room, one) for one in advice if now > max(acted, first_seen[one[:2]]) + LASTING]
         if action := next((one for one in actions if one and one not in done), None):

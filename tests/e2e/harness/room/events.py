@@ -120,7 +120,7 @@ def _(room, _server, _chance):
 change("drain", "collective drain {server}")
 change("no-manager", "nodeattrib n1 collective.manager=")
 change("mistyped-address", "nodegroupattrib compute bmc={nod}-bmc", "nodegroupattrib compute bmc={node}-bmc")
-change("wrong-password", "nodegroupattrib compute bmcpass=wrong; nodepower compute; :",
+change("wrong-password", "nodegroupattrib compute bmcpass=wrong",
        f"nodegroupattrib compute bmcpass={BMC_PASSWORD}", real=True)
 change("dark-rack", "nodedefine dark[1:12] bmc=10.77.0.{n1+200} console.method=ipmi hardwaremanagement.method=ipmi "
        f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD} collective.manager={{server}} collective.managercandidates={{server}} "
@@ -146,6 +146,7 @@ def _(room, server, _chance):
     server.power_off()
     shutil.rmtree(server.system)
     server.power_on()
+    room.publish_names()
     server.boot.shell(f"useradd --system --uid {uid} earlier")
     server.install()
     server.boot.shell("systemctl stop collectived confluent; tar -C / -xpzf /srv/room/backup.tgz\n"

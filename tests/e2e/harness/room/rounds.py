@@ -14,6 +14,9 @@ from . import administrator
 from .events import EVENTS
 
 NOTICE = 45  # seconds in which the status has to notice a fault that a user has met
+# The same for a console that nobody uses. Confluent needs up to 40 s to miss a BMC, and the agent then allows 30 s for a new
+# connection.
+NOTICE_UNUSED = 90
 CRASH = re.compile(r"collectived\S*: Main process exited, code=(dumped|killed), status=\d+/(SEGV|ILL|BUS|FPE)")
 
 
@@ -33,18 +36,17 @@ def draw(seed, count):
     return rounds
 
 
-def judge_ok(room, failures, seconds=0):
-    """No member may say OK when something has failed for NOTICE. Watches for at least that many seconds, because a fault
-    may take some time to do harm. Returns what has failed last."""
+def judge_ok(room, failures, notice, at_least=0):
+    """No member may say OK when something has failed for `notice` seconds. Returns what has failed last."""
     began, since = time.monotonic(), {}
     while True:
         failed = failures() | {f"{server} is off" for server in room.members if not server.boot}
         now = time.monotonic()
         since = {one: since.get(one, now) for one in failed}
         claims = [server for server, answer in administrator.statuses(room).items() if answer["verdict"] == "ok"]
-        lasting = sorted(one for one in failed if now > since[one] + NOTICE)
+        lasting = sorted(one for one in failed if now > since[one] + notice)
         assert not (claims and lasting), f"{claims} say OK, although this fails: {lasting}"
-        if now >= began + seconds and not (claims and failed):
+        if now >= began + at_least and not (claims and failed):
             room.note(f"OK on {claims}; {len(failed)} uses fail")
             return failed
         room.let_pass(2)
@@ -90,6 +92,7 @@ def judge_recovery(room):
     wait_for_use(room, "the site to work after it has said OK", NOTICE)
     judge_writes(room)
     room.members[0].attempt("collective rebalance")
+    wait_for_use(room, "the site to work after a rebalance", NOTICE)
     administrator.recover(room)
 
 
@@ -109,9 +112,9 @@ def play(room, text):
             room.note(f"EVENT {name} at {room.members[place]}")
             causes.enter_context(EVENTS[name].play(room, room.members[place], chance))
             room.let_pass(chance.choice([0, 2, 15]))
-        # A use shows a fault to the agents, so at first the site is only watched.
-        judge_ok(room, room.users.consoles.failures, NOTICE)
-        failed = judge_ok(room, room.users.use)
+        # A use shows a fault to the agents, so at first the site is only watched. A fault may take some time to do harm.
+        judge_ok(room, room.users.consoles.failures, NOTICE_UNUSED, at_least=NOTICE)
+        failed = judge_ok(room, room.users.use, NOTICE)
         if stop is not None:
             judge_stop(room, room.members[stop], failed)
         room.note("the causes end")

@@ -73,8 +73,7 @@ class Boot(confluent_machine.Server):
         files["etc/passwd"] += "nobody:x:65534:65534::/:/bin/false\n"
         files["etc/group"] += "nobody:x:65534:\n"
         files |= {"etc/systemd/system/share.service": SHARE, "etc/systemd/system.conf.d/room.conf": ENVIRONMENT,
-                  "etc/vconsole.conf": "KEYMAP=us\n", "etc/locale.conf": "LANG=C.UTF-8\n",
-                  "etc/hosts": self.room.host_names()}
+                  "etc/vconsole.conf": "KEYMAP=us\n", "etc/locale.conf": "LANG=C.UTF-8\n"}
         server = self.server
         binds += [f"--bind={server.data}/{os.path.basename(path)}:{path}" for path in DATA]
         binds += [f"--bind={server.logs}:{LOGS}", f"--bind={server.outside}:/srv/room",

@@ -52,7 +52,7 @@ class MachineRoom(Room):
             missing("bindfs is not installed")
         super().__init__()
         self.members, self.former, self.changes = [], [], []
-        self.notes, self.cuts, self.addresses = [], [], {}
+        self.notes, self.findings, self.cuts, self.addresses = [], set(), [], {}
         self.mounts = Mounts()
         self.exports = pathlib.Path(self.folder, "exports")
         self.share = self.export()
@@ -150,12 +150,10 @@ class MachineRoom(Room):
 
     # names and links
 
-    def host_names(self):
-        return "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in self.addresses.items())
-
     def publish_names(self):
+        text = "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in self.addresses.items())
         for server in self.members:
-            (server.system / "root/etc/hosts").write_text(self.host_names(), "ascii")
+            (server.system / "root/etc/hosts").write_text(text, "ascii")
 
     @contextlib.contextmanager
     def links_down(self, some, others):
