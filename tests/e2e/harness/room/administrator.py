@@ -32,7 +32,8 @@ WORDS = {
 
 
 def status(server):
-    """The answer of `collective status --json`. If there is none, the command's error is the finding."""
+    """The answer of `collective status --json`. If there is none, the command's error is the finding, and so is the
+    reason why the agent does not start: systemctl refers to the log for that."""
     # The socket answers the same, for a fraction of the processor time.
     with contextlib.suppress(OSError, KeyError), server.boot.session(timeout=5) as session:
         answer = session.collective(operation="status")
@@ -41,8 +42,12 @@ def status(server):
     _, out, err = server.boot.ask("collective", "status", "--json")
     if out:
         return json.loads(out)
-    finding = {"id": "no_answer", "level": "critical", "member": server.name, "text": err.strip(), "remedy": ""}
-    return {"verdict": "unknown", "findings": [finding]}
+    errors = {"no_answer": err.strip()}
+    _, log, _ = server.boot.ask("journalctl", "--boot", "--lines=10", "--output=cat", "--unit=collectived")
+    if refusals := re.findall(r"error: agent: (.*)", log):
+        errors["no_start"] = refusals[-1] + " && systemctl start collectived"
+    return {"verdict": "unknown", "findings": [
+        {"id": name, "level": "critical", "member": server.name, "text": text, "remedy": ""} for name, text in errors.items()]}
 
 
 def statuses(room):
