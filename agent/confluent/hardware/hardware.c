@@ -44,6 +44,7 @@ struct hardware {
 	bool suspended;	      /* consoles are, by an outage or a shutdown */
 	bool set_up;	      /* this server is meant to have a program */
 	bool troubled;	      /* the supply was, at the last inspection */
+	bool port_closed;
 };
 
 static bool hardware_on_manager(const char *node, char ret[NAME_MAX_LEN + 1], void *arg)
@@ -332,11 +333,19 @@ static const char *hardware_on_no_leader(void *arg)
 	return hardware->supply.trouble(hardware->supply.self);
 }
 
+void hardware_set_port_closed(struct hardware *hardware, bool closed)
+{
+	if (closed != hardware->port_closed)
+		outage_watch_changed(hardware->outage);
+	hardware->port_closed = closed;
+}
+
 static struct outage_inspection hardware_on_inspect(void *arg)
 {
 	struct hardware *hardware = arg;
 	const char *trouble = hardware->supply.trouble(hardware->supply.self);
-	struct outage_inspection found = {.failing = hardware_outcomes(hardware)->nodes.failing};
+	struct outage_inspection found = {
+		.failing = hardware_outcomes(hardware)->nodes.failing || hardware->port_closed};
 
 	/* else a confluent that follows again could be ended for the error of a probe from before */
 	if (hardware->troubled && !trouble && hardware->config.supply_new)

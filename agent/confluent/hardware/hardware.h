@@ -70,6 +70,8 @@ const char *hardware_warning(const struct hardware *hardware);
 bool hardware_is_set_up(const struct hardware *hardware);
 /* Why the program that this server is meant to have does not work now; NULL: it works, or there is none. */
 const char *hardware_error(const struct hardware *hardware);
+/* While confluent runs without its port, remote commands fail for its nodes. So the member avoids getting more of them. */
+void hardware_set_port_closed(struct hardware *hardware, bool closed);
 /* True: that error is a full log disk, in spite of which confluent answers requests. */
 bool hardware_only_lacks_logs(const struct hardware *hardware);
 /* The version of the program, such as "3.15.6"; NULL: it does not answer, or there is none. */

@@ -221,6 +221,11 @@ static bool setup_has_fault(const struct setup_rehearsal *setup)
 	return *setup->error.text || setup->port_closed;
 }
 
+static bool local_files_port_is_closed(const struct local_files *f)
+{
+	return f->setup_error_lasts && f->setup.port_closed && local_files_confluent_runs(f);
+}
+
 static void local_files_end_poll(struct local_files *f)
 {
 	bool failed = *f->start.conf.text || *f->start.files.text || *f->start.other.text;
@@ -232,6 +237,8 @@ static void local_files_end_poll(struct local_files *f)
 
 	f->setup = f->found.setup;
 	f->setup_error_lasts = setup_fails && (setup_failed || local_files_is_asked(f));
+	if (f->parts->hardware)
+		hardware_set_port_closed(f->parts->hardware, local_files_port_is_closed(f));
 	f->start = f->found.start;
 	f->start_error_lasts = fails && (failed || local_files_is_asked(f));
 	f->facts_at = f->asked_at;
@@ -375,7 +382,7 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 		ret->setup_remedy = f->setup.remedy;
 		ret->confluent_down = !local_files_confluent_runs(f);
 	}
-	if (f->setup_error_lasts && f->setup.port_closed && local_files_confluent_runs(f))
+	if (local_files_port_is_closed(f))
 		ret->closed_port = f->rt->conf->hardware.port;
 	ret->units_disabled = gather_nonempty(f->found.units.disabled);
 	ret->units_masked = gather_nonempty(f->found.units.masked);

@@ -309,6 +309,18 @@ void status_add_attention(struct status *s, json *answer)
 	json_set_str(answer, "health", g.verdict.health);
 }
 
+/* True: a finding of that member is not its alone. */
+static bool status_others_report(const struct gather *g, enum finding_id id, const char *member)
+{
+	for (size_t i = 0; i < g->findings.n; i++) {
+		const struct finding *finding = &g->findings.at[i];
+
+		if (text_eq(finding->id, finding_rows[id].id) && !text_eq(finding->member, member))
+			return true;
+	}
+	return g->facts.n_members == 1;
+}
+
 bool status_is_common(struct status *s, enum finding_id id)
 {
 	CLEANUP(gather_done) struct gather g = {0};
@@ -316,14 +328,7 @@ bool status_is_common(struct status *s, enum finding_id id)
 	if (!s->reported[id])
 		return false;
 	status_decide(s, &g);
-	for (size_t i = 0; i < g.findings.n; i++) {
-		const struct finding *finding = &g.findings.at[i];
-
-		if (text_eq(finding->id, finding_rows[id].id) &&
-			!text_eq(finding->member, g.facts.name))
-			return true;
-	}
-	return g.facts.n_members == 1;
+	return status_others_report(&g, id, g.facts.name);
 }
 
 char *status_unwritable(struct status *s)
@@ -338,9 +343,12 @@ static bool status_prevents_start(const struct gather *g, const struct finding *
 {
 	enum finding_id id = finding_find(finding->id);
 
+	/* Confluent waits for its file server at a boot. If only this member's mount is broken, a reboot may cure it. */
+	if (id == FINDING_FILES_UNREADABLE && !status_others_report(g, id, finding->member))
+		return false;
 	/* A site that silences these starts the units in some other way, or does without them. */
 	if (id == FINDING_UNIT_DISABLED || id == FINDING_UNIT_MASKED ||
-		id == FINDING_CONFLUENT_SETUP)
+		id == FINDING_CONFLUENT_SETUP || id == FINDING_FILES_UNREADABLE)
 		return !finding->silenced && !findings_is_silenced(g->facts.silence, finding->id);
 	return id == FINDING_FILES || id == FINDING_CONFIG_INVALID || id == FINDING_NEXT_START;
 }

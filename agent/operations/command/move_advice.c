@@ -22,21 +22,25 @@ static void advice_add(
 	const struct command_env *env, const char *member, size_t nodes, json *warnings)
 {
 	CLEANUP(gather_done) struct gather status = {0};
-	CLEANUP(buf_done) struct buf text = BUF_INIT(4096);
+	CLEANUP(buf_done) struct buf numbers = BUF_INIT(4096);
+	CLEANUP(freep) char *text = NULL;
+	const char *reason = "most nodes that it has recently tried are failing";
 
-	(void)!buf_printf(&text,
-		"%s gets %zu node%s, although most nodes that it has recently tried are failing",
-		member, nodes, nodes == 1 ? "" : "s");
 	status_decide(env->status, &status);
 	for (size_t i = 0; i < status.findings.n; i++) {
 		const struct finding *f = &status.findings.at[i];
 		const enum finding_id id = finding_find(f->id);
 
-		if (text_eq(f->member, member) &&
-			(id == FINDING_CONSOLES_DOWN || id == FINDING_REQUESTS_FAILED))
-			(void)!buf_printf(&text, "; %s", f->text);
+		if (!text_eq(f->member, member))
+			continue;
+		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_PORT)
+			reason = f->text;
+		if (id == FINDING_CONSOLES_DOWN || id == FINDING_REQUESTS_FAILED)
+			(void)!buf_printf(&numbers, "; %s", f->text);
 	}
-	json_add_str(warnings, buf_cstr(&text));
+	text = xasprintf("%s gets %zu node%s, although %s%s", member, nodes, nodes == 1 ? "" : "s",
+		reason, buf_cstr(&numbers));
+	json_add_str(warnings, text);
 }
 
 void move_advice_add(const struct command_env *env, const struct node_scan *scan, json *warnings)

@@ -417,6 +417,19 @@ def inspectors(agent):
     return set(pids) - {str(one.pid) for one in detached.find(agent.home, detached.SUPERVISOR)}
 
 
+@pytest.mark.takes(40)
+def test_no_server_can_be_stopped_while_the_file_server_is_down(dep):
+    one, two, three = dep.servers
+    with contextlib.closing(DeadMount(two, two.files)):
+        wait_finding(one.agent, "files_unreadable", "mgt2")
+        assert one.agent.collective("status", "--can-stop", "mgt2").rc == 0, "a reboot may cure a single mount"
+        with contextlib.closing(DeadMount(three, three.files)):
+            wait_finding(one.agent, "files_unreadable", "mgt3")
+            answer = one.agent.collective("status", "--can-stop", "mgt2")
+            assert answer.rc == 1 and "mgt2 can't read confluent's files" in answer.out, answer
+    wait_no_finding(one.agent, "files_unreadable")
+
+
 @pytest.mark.alone
 @pytest.mark.takes(35)
 def test_a_dead_file_server_holds_up_neither_the_agent_nor_its_end(dep):

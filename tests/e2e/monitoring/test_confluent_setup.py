@@ -104,7 +104,21 @@ def test_confluent_was_started_with_a_file_that_has_been_corrected_since(site):
     wait_until_well(site)
     mgt1, mgt2 = site.servers.values()
     mgt2.type("mv /etc/confluent/service.cfg /root; systemctl restart confluent; mv /root/service.cfg /etc/confluent")
-    follow(site, wait_for(mgt1, "confluent_port"))
+    finding = wait_for(mgt1, "confluent_port")
+    mgt1.type("nodeattrib n1 collective.manager=mgt1")
+    repeat(mgt1, "collective etcdctl get /confluent/outages/mgt2 | grep failing")
+    assert "mgt2 gets 1 node, although confluent on mgt2 is not listening" in mgt1.type("collective drain mgt1 2>&1")
+    mgt1.type("collective undrain mgt1")
+    follow(site, finding)
+
+
+@pytest.mark.takes(60)
+def test_the_agent_returns_by_itself_however_often_its_start_has_failed(site):
+    mgt2 = site.servers["mgt2"]
+    mgt2.type("chmod 644 /etc/collective/privkey.pem; systemctl --no-block restart collectived")
+    repeat(mgt2, "[ $(systemctl show --value -p NRestarts collectived) -gt 25 ]")
+    mgt2.type("chmod 600 /etc/collective/privkey.pem")
+    wait_until_well(site)
 
 
 @pytest.mark.takes(40)
