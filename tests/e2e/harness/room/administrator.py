@@ -64,12 +64,13 @@ def statuses(room):
 
 
 def can_stop(room, server):
-    """Whether any member says that the server can be stopped, or is OK because it can lose any server."""
+    """Whether any member says that the server can be stopped, or is OK because it can lose any server. A warning
+    withdraws that."""
     if any(answer["verdict"] == "ok" and answer["tolerated"] for answer in statuses(room).values()):
         return True
-    answer = server.boot.ask("collective", "status", "--can-stop", server.name)
-    room.note(f"--can-stop {server}: {answer}")
-    return answer[0] == 0
+    refused, out, err = server.boot.ask("collective", "status", "--can-stop", server.name)
+    room.note(out + err)
+    return not refused and "Warning: " not in err
 
 
 def advice_of(answers):

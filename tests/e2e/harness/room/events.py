@@ -58,6 +58,10 @@ def boot_in_any_order(room, servers, chance):
         room.let_pass(chance.choice([0, 0, 3, 15]))
 
 
+def restart_agents(room):
+    together(lambda server: server.attempt("systemctl --no-block restart collectived"), room.members)
+
+
 def cut_power(room, server, chance):
     """Returns the servers that have lost it: that one, and some or all others."""
     others = [one for one in room.members if one is not server]
@@ -362,7 +366,7 @@ command("etcd-hangs", "pkill -STOP -x etcd")
 
 @event("all-agents-restarted")
 def _(room, _server, _chance):
-    together(lambda server: server.attempt("systemctl --no-block restart collectived"), room.members)
+    restart_agents(room)
     yield
 
 

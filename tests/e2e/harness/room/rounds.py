@@ -11,7 +11,7 @@ import time
 from ..agent import SANITIZER_REPORT
 from ..wait import wait_until
 from . import administrator
-from .events import EVENTS
+from .events import EVENTS, restart_agents
 
 NOTICE = 45  # seconds in which the status has to notice a fault that a user has met
 # The same for a console that nobody uses. Confluent needs up to 40 s to miss a BMC, and the agent then allows 30 s for a new
@@ -50,6 +50,14 @@ def judge_ok(room, failures, notice, at_least=0):
             room.note(f"OK on {claims}; {len(failed)} uses fail")
             return failed
         room.let_pass(2)
+
+
+def judge_restart(room):
+    """A fault that has been noticed stays so when the agents are restarted once more."""
+    silent = room.users.consoles.failures()
+    if silent:
+        restart_agents(room)
+        judge_ok(room, lambda: silent & room.users.consoles.failures(), 0, at_least=administrator.LASTING)
 
 
 def wait_for_use(room, what, deadline, excused=frozenset()):
@@ -114,6 +122,8 @@ def play(room, text):
             room.let_pass(chance.choice([0, 2, 15]))
         # A use shows a fault to the agents, so at first the site is only watched. A fault may take some time to do harm.
         judge_ok(room, room.users.consoles.failures, NOTICE_UNUSED, at_least=NOTICE)
+        if "all-agents-restarted" in places:
+            judge_restart(room)
         failed = judge_ok(room, room.users.use, NOTICE)
         if stop is not None:
             judge_stop(room, room.members[stop], failed)
