@@ -210,9 +210,8 @@ static void watch_note_answer(struct outcome_watch *w, const char *node, const c
 			outcomes_set_refused(
 				w->outcomes, node, watch_login_sum(w, db, number, false));
 	} else if (!error && !recheck && outcomes_find(w->outcomes, node, NULL)) {
-		/* `on --here` has shown that a drained member works again. */
-		outcomes_note_request(w->outcomes, node, NULL, now);
-		outcomes_note_console(w->outcomes, node, OUTCOME_NO_CONSOLE, now);
+		/* `on --here` has shown that a drained member works again, so its former nodes count no longer. */
+		outcomes_prune(w->outcomes, watch_on_node_is_own, watch_on_node_is_own, w);
 	}
 }
 
@@ -431,6 +430,8 @@ static void watch_judge(struct outcome_watch *w)
 	if (watch_db(w))
 		outcomes_prune(w->outcomes, watch_on_node_exists, watch_on_node_is_own, w);
 	outcomes_judge(w->outcomes, loop_now(w->config.rt->loop), verdict);
+	w->report.example_moved =
+		verdict->failing && watch_db(w) && !watch_on_node_is_own(verdict->node, w);
 	outcome_file_changed(w->file);
 	if (verdict->failing && !was_failing)
 		log_warning("hardware", "most recently tried nodes are failing, such as %s: %s",

@@ -31,6 +31,7 @@ struct outcome_watch_config {
 
 struct outcome_report {
 	struct outcome_verdict nodes;
+	bool example_moved; /* the node of that verdict has another manager now, so it is not rechecked */
 	struct disk_facts disk; /* of the logs */
 	char *logs_error;	/* set while that disk is full */
 	bool was_full; /* since confluent has started; it does not go on with a log after a failed write */

@@ -314,9 +314,19 @@ void decide_hook_backlog(const struct facts *f, enum finding_id id, struct findi
 
 void decide_nodes_failing(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	if (f->depends.failing_node)
-		findings_add_named(
-			list, id, f->name, 0, f->depends.failing_error, f->depends.failing_node);
+	const struct dependencies *d = &f->depends;
+	CLEANUP(freep) char *node = NULL;
+	struct finding *finding;
+
+	if (!d->failing_node)
+		return;
+	finding = findings_add_named(list, id, f->name, 0, d->failing_error, d->failing_node);
+	if (!d->failing_node_moved)
+		return;
+	node = findings_quote(d->failing_node);
+	finding_set_remedy(finding,
+		"Its nodes have moved. After the repair, on %s: collective on --here nodepower %s",
+		f->name, node);
 }
 
 void decide_hardware(const struct facts *f, enum finding_id id, struct findings *list)

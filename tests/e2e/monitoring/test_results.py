@@ -15,6 +15,7 @@ from harness.hosting import LONG_TTL
 from harness.ports import free_port
 from harness.small_disk import SIZE
 from harness.wait import holds_for, wait_until
+from harness.wire import Session
 
 pytestmark = pytest.mark.needs("root")
 
@@ -72,6 +73,22 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
         assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
     wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
     wait_until(lambda: not site.etcd.list(site.key("outages/")), 30, "mgt2 to take nodes again")
+
+
+@pytest.mark.confluent
+@pytest.mark.takes(40)
+def test_after_the_advised_drain_the_remedy_says_how_to_test_the_repair(new_site):
+    site = results.start(new_site, ttl=LONG_TTL)
+    mgt1, mgt2, _ = site.servers
+    with results.without_bmcs(site, mgt2):
+        assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
+        wait_finding(mgt1.agent, "nodes_failing", "mgt2")
+        assert mgt1.agent.collective("drain", "mgt2").rc == 0
+    remedy = "Its nodes have moved. After the repair, on mgt2: collective on --here nodepower n2"
+    wait_until(lambda: wait_finding(mgt1.agent, "nodes_failing", "mgt2")["remedy"] == remedy, 30, "that remedy")
+    with Session(mgt2.agent.collective("on", "--here", "printenv", "CONFLUENT_HOST").out.strip(), 60) as session:
+        assert "error" not in str(session.ask("retrieve", "/noderange/n2/power/state"))
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=30)
 
 
 @pytest.mark.confluent

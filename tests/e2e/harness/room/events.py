@@ -329,12 +329,15 @@ def _(room, _server, _chance):
 
 @event("new-address")
 def _(room, server, chance):
+    """Excluded: consoles that were open at the old address. A simulated BMC goes on answering their sessions, but sends
+    the text to that address, which neither confluent nor the agent can notice. So confluent is restarted."""
     taken = {host.ip for host in room.wire.hosts}
     address = chance.choice([one for number in range(100, 200) if (one := f"10.77.0.{number}") not in taken])
     room.note(f"{server} gets the address {address}")
     room.wire.readdress(server.host, address)
     room.addresses[server.name] = address
     room.publish_names()
+    server.attempt("systemctl --no-block try-restart confluent")
     yield
 
 

@@ -39,7 +39,13 @@ DefaultEnvironment=LD_PRELOAD=/srv/room/clock.so CLOCK_JUMP_BY=/srv/room/clock G
 TIMEDATECTL = """#!/bin/sh
 [ "$*" != "set-ntp true" ] || dd if=/dev/zero of=/srv/room/clock bs=16 count=1 conv=notrunc status=none
 """
+NODEPOWER = """#!/bin/sh
+exec python3 /opt/confluent/ask.py "${CONFLUENT_HOST-/run/confluent/api.sock}" retrieve "/noderange/$1/power/state" {}
+"""
 STAND_IN = {
+    "etc/profile.d/confluent_env.sh": confluent_machine.PROFILE,
+    "opt/confluent/bin/nodepower": NODEPOWER,
+    "opt/confluent/ask.py": standin_machine.ASK,
     "opt/confluent/bin/confluent": standin_machine.CONFLUENT,
     "opt/confluent/bin/confluentdbutil": standin_machine.DBUTIL,
     "opt/confluent/bin/confetty": "#!/bin/sh\n",

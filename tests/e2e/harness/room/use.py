@@ -51,14 +51,15 @@ def remote_power(room, server):
             return unanswered(session.ask(*POWER))
 
 
-def console(room, server):
-    """It is one that the next member manages while all is well."""
-    node = NODES[2 * (room.members.index(server) + 1) % len(NODES)]
-    with server.boot.session(NO_WAIT) as session:
-        session.send({"operation": "start", "path": f"/nodes/{node}/console/session"})
-        if CONFLUENT:
-            answers_in_upper_case(session)
-        else:
+def consoles(room, server):
+    """They are those that the next member manages while all is well."""
+    first = 2 * (room.members.index(server) + 1) % len(NODES)
+    for node in NODES[first:first + 2]:
+        with server.boot.session(NO_WAIT) as session:
+            session.send({"operation": "start", "path": f"/nodes/{node}/console/session"})
+            if CONFLUENT:
+                answers_in_upper_case(session)
+                continue
             session.send(b"hello", TEXT)
             while "hello" not in str(session.receive()):
                 pass
@@ -156,7 +157,7 @@ class Ledger(threading.Thread):
 class Users:
     def __init__(self, room):
         self.room, self.consoles, self.ledger = room, Consoles(room), Ledger(room)
-        self.uses = {"power": power, "remote power": remote_power, "a console": console, "a key": key,
+        self.uses = {"power": power, "remote power": remote_power, "a console": consoles, "a key": key,
                      "a write": self.ledger.write}
 
     def one(self, name, server):
