@@ -340,12 +340,20 @@ void hardware_set_port_closed(struct hardware *hardware, bool closed)
 	hardware->port_closed = closed;
 }
 
+/* True: a node that came here would lose its BMC, its remote commands or its console. */
+static bool hardware_is_last_choice(const struct hardware *hardware)
+{
+	const struct guard_client *guard = hardware->config.guard_client;
+
+	return hardware_outcomes(hardware)->nodes.failing || hardware->port_closed ||
+	       (guard_trouble(guard) && !guard_finds_no_process(guard));
+}
+
 static struct outage_inspection hardware_on_inspect(void *arg)
 {
 	struct hardware *hardware = arg;
 	const char *trouble = hardware->supply.trouble(hardware->supply.self);
-	struct outage_inspection found = {
-		.failing = hardware_outcomes(hardware)->nodes.failing || hardware->port_closed};
+	struct outage_inspection found = {.failing = hardware_is_last_choice(hardware)};
 
 	/* else a confluent that follows again could be ended for the error of a probe from before */
 	if (hardware->troubled && !trouble && hardware->config.supply_new)

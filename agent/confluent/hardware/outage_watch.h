@@ -21,7 +21,7 @@ struct outage_inspection {
 	bool starting;	      /* see struct outage_facts */
 	bool impaired;	      /* in spite of the error it runs, and its consoles can be used */
 	bool consoles_closed; /* it runs, and has confirmed that */
-	bool failing; /* most of its nodes are (hardware/outcomes.h), or remote commands for them */
+	bool failing;	      /* it works, but nodes are better off with another member */
 };
 
 struct outage_watch_config {

@@ -33,7 +33,8 @@ static void advice_add(
 
 		if (!text_eq(f->member, member))
 			continue;
-		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_PORT)
+		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_PORT ||
+			id == FINDING_GUARD)
 			reason = f->text;
 		if (id == FINDING_CONSOLES_DOWN || id == FINDING_REQUESTS_FAILED)
 			(void)!buf_printf(&numbers, "; %s", f->text);

@@ -76,6 +76,19 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
 
 
 @pytest.mark.confluent
+@pytest.mark.takes(30)
+def test_nodes_avoid_a_member_that_could_not_open_their_consoles(new_site):
+    site = results.start(new_site, ttl=LONG_TTL)
+    mgt1, mgt2, _ = site.servers
+    with shipped.killed("guard", mgt2):
+        wait_finding(mgt1.agent, "guard", "mgt2")
+        wait_until(lambda: site.etcd.list(site.key("outages/")), 30, "mgt2 to avoid nodes")
+        assert mgt1.agent.collective("drain", "mgt3").rc == 0
+        assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
+    wait_until(lambda: not site.etcd.list(site.key("outages/")), 30, "mgt2 to take nodes again")
+
+
+@pytest.mark.confluent
 @pytest.mark.takes(40)
 def test_after_the_advised_drain_the_remedy_says_how_to_test_the_repair(new_site):
     site = results.start(new_site, ttl=LONG_TTL)
