@@ -350,8 +350,10 @@ static void program_poll_free(void *data)
 
 static bool supervisor_client_is_idle(const struct supervisor_client *client)
 {
-	return client->stream && client->status.state == SUPERVISOR_STOPPED &&
-	       !client->at[ORDER_RESTORE].open && supervisor_knows_versions(&client->told);
+	/* After a new connection, `status` is that of the former supervisor until the new one has answered. */
+	return client->stream && !supervisor_client_is_waiting(client) &&
+	       client->status.state == SUPERVISOR_STOPPED && !client->at[ORDER_RESTORE].open &&
+	       supervisor_knows_versions(&client->told);
 }
 
 /* The agent's sandbox may hide etcd.program, and a program that is there but unusable may need another fix than a new file.

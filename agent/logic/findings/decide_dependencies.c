@@ -204,9 +204,9 @@ void decide_files(const struct facts *f, enum finding_id id, struct findings *li
 	if (!f->depends.file_error)
 		return;
 	finding = findings_add(list, id, f->name, 0, f->depends.file_error);
-	finding_take_command(finding);
 	if (f->depends.file_remedy)
 		finding_set_remedy(finding, "On %s, %s", f->name, f->depends.file_remedy);
+	finding_take_command(finding);
 }
 
 void decide_next_start(const struct facts *f, enum finding_id id, struct findings *list)

@@ -343,12 +343,9 @@ static bool status_prevents_start(const struct gather *g, const struct finding *
 {
 	enum finding_id id = finding_find(finding->id);
 
-	/* Confluent waits for its file server at a boot. If only this member's mount is broken, a reboot may cure it. */
-	if (id == FINDING_FILES_UNREADABLE && !status_others_report(g, id, finding->member))
-		return false;
 	/* A site that silences these starts the units in some other way, or does without them. */
 	if (id == FINDING_UNIT_DISABLED || id == FINDING_UNIT_MASKED ||
-		id == FINDING_CONFLUENT_SETUP || id == FINDING_FILES_UNREADABLE)
+		id == FINDING_CONFLUENT_SETUP)
 		return !finding->silenced && !findings_is_silenced(g->facts.silence, finding->id);
 	return id == FINDING_FILES || id == FINDING_CONFIG_INVALID || id == FINDING_NEXT_START;
 }
@@ -364,13 +361,27 @@ static const char *status_agent_restart_error(const struct gather *g, const char
 	return NULL;
 }
 
-const char *status_etcd_restart_error(struct gather *g, const char *member)
+/* Confluent waits for its file server at a boot. If only this member's mount is broken, a reboot may cure it. */
+static const char *status_file_server_error(const struct gather *g, const char *member)
+{
+	for (size_t i = 0; i < g->findings.n; i++) {
+		const struct finding *finding = &g->findings.at[i];
+
+		if (finding_find(finding->id) == FINDING_FILES_UNREADABLE && !finding->silenced &&
+			text_eq(finding->member, member) &&
+			status_others_report(g, FINDING_FILES_UNREADABLE, member))
+			return finding->text;
+	}
+	return NULL;
+}
+
+const char *status_shared_restart_error(struct gather *g, const char *member)
 {
 	const struct member_facts *m = gather_find(g, member);
 
 	/* An etcd that is down already loses nothing by a reboot, which may even cure it. */
 	if (!m || !m->etcd_error || m->etcd_state == ETCD_STATE_DOWN)
-		return NULL;
+		return status_file_server_error(g, member);
 	return gather_keep(
 		g, xasprintf("etcd on %s would not start again: %s", member, m->etcd_error));
 }
@@ -382,7 +393,7 @@ const char *status_restart_error(struct gather *g, const char *member)
 
 	if (!m || !m->active)
 		return NULL;
-	return error ? error : status_etcd_restart_error(g, member);
+	return error ? error : status_shared_restart_error(g, member);
 }
 
 /* ---- facts on request ---- */

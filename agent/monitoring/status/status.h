@@ -69,8 +69,8 @@ char *status_unwritable(struct status *status);
 /* A sentence on why an active member would not start again, even if the finding is silenced; NULL: no reason is known. It is
  * valid as long as g, a result of status_decide(). */
 const char *status_restart_error(struct gather *g, const char *member);
-/* The part of that which the supervisor of its etcd has reported. */
-const char *status_etcd_restart_error(struct gather *g, const char *member);
+/* The part of that which the member does not test itself: what the supervisor of its etcd and the other members have reported. */
+const char *status_shared_restart_error(struct gather *g, const char *member);
 /* Takes the stream of a member that asks whether this one is ready, and answers as members/readiness.h says. error may be NULL. */
 struct link_stream;
 void status_answer_links(struct status *status, struct link_stream *stream, const char *error);

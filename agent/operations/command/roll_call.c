@@ -172,7 +172,7 @@ const char *roll_call_restart_error(const struct roll_call *r, struct gather *g,
 		return status_restart_error(g, member);
 	if (!error)
 		return gather_keep(g, xasprintf("%s might not start again: " UNFINISHED, member));
-	return *error ? error : status_etcd_restart_error(g, member);
+	return *error ? error : status_shared_restart_error(g, member);
 }
 
 void roll_call_gather(const struct roll_call *r, struct gather *g)

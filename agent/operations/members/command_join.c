@@ -486,6 +486,11 @@ static void join_free(struct command *cmd, bool late)
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
+	/* `hardware enable` may have returned before the founding that it has caused. */
+	if (!late && founder_is_busy(cmd->env->founder)) {
+		join_waits("this server's own database to start", cmd);
+		return;
+	}
 	if (leaves && !late &&
 		(join_searches_collective(cmd) ||
 			((done || cmd->if_needed) && join_may_be_deleted(cmd)))) {

@@ -32,6 +32,18 @@ def listening(address, port):
 # ---- a server alone ----
 
 
+def test_a_join_waits_for_a_founding_that_is_under_way(new_site):
+    site = new_site(confluent=None)
+    mgt1, token = site.found()
+    mgt2 = site.agent("mgt2", name="mgt2")
+    with mgt2.session() as session:
+        session.send({"collective": {"operation": "invite", "name": "mgt3"}})
+        mgt2.process.wait_for_line("builtin: idle -> starting", COMMAND_TIMEOUT)
+        answer = mgt2.join(mgt1, token)
+    assert answer.rc == 0, answer
+    site.settled([mgt1, mgt2])
+
+
 @pytest.mark.smoke
 def test_a_single_server_has_nodes_and_no_collective(new_site):
     mgt1 = new_site(confluent=None).agent("mgt1", name="mgt1")

@@ -27,6 +27,7 @@ NO_REMEDY = re.compile(r"collective (show|status|check|plan|etcdctl alarm|rescue
 WORDS = {
     r"Start it\b": "systemctl start collectived",
     r"start the web server and confluent": "systemctl start httpd confluent",
+    r"of /etc/confluent/ssh/.* its mode to 600": "cd /etc/confluent/ssh; chown confluent ca automation; chmod 600 ca automation",
     r"timedatectl set-ntp true": "timedatectl set-ntp true",
 }
 

@@ -208,7 +208,8 @@ def _(_room, server, _chance):
 
 
 command("drop-ins-purged", "rm -rf /etc/systemd/system/*.service.d; systemctl daemon-reload")
-command("owned-by-root", "chown -R root: /etc/confluent")
+# The stand-in has its database in a folder that the real confluent lacks, and that no remedy covers.
+command("owned-by-root", "find /etc/confluent -name follower -prune -o -exec chown -h root: {} +")
 command("readable-by-all", "chmod -R a+rX /etc/confluent /etc/collective")
 
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -10,7 +11,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "io/loop.h"
 #include "io/net.h"
+#include "supervisor/installed.h"
 
 /* ---- snapshots ---- */
 
@@ -132,6 +135,46 @@ START_TEST(a_restore_waits_for_the_version_of_etcd)
 }
 END_TEST
 
+/* ---- a supervisor that is not needed ---- */
+
+static usec_t polls_end;
+
+static bool polls_have_passed(void)
+{
+	return loop_now(rig.loop) >= polls_end;
+}
+
+static void let_polls_pass(int n)
+{
+	polls_end = loop_now(rig.loop) + n * INSTALLED_PERIOD + USEC_PER_SEC;
+	rig_wait_until(polls_have_passed);
+}
+
+/* The client lets the first one go at its second poll, and must not take its status for that of the next. */
+START_TEST(a_slow_supervisor_is_not_let_go_before_it_has_answered)
+{
+	static const char version[] = "etcd Version: 3.4.23\n";
+	CLEANUP(freep) char *fifo = rig_at("version");
+	int fd;
+
+	supervisor_look(rig.client);
+	rig_wait_until(rig_is_stopped);
+	let_polls_pass(2);
+	rig_end_supervisor(SIGKILL);
+	ck_assert_int_eq(unlink(fifo), 0);
+	ck_assert_int_eq(mkfifo(fifo, 0600), 0);
+	supervisor_look(rig.client);
+	let_polls_pass(1);
+	ck_assert(!rig_is_stopped());
+
+	fd = open(fifo, O_WRONLY | O_CLOEXEC);
+	ck_assert_int_eq(write(fd, version, strlen(version)), strlen(version));
+	close(fd);
+	rig_wait_until(rig_is_stopped);
+	ck_assert_str_eq(rig_status()->why, "");
+}
+END_TEST
+
 /* ---- other clients ---- */
 
 START_TEST(what_is_no_order_does_no_harm)
@@ -170,6 +213,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_snapshot_lies_in_the_folder_of_etcd);
 	tcase_add_test(tcase, a_snapshot_becomes_the_data_folder);
 	tcase_add_test(tcase, a_restore_waits_for_the_version_of_etcd);
+	tcase_add_test(tcase, a_slow_supervisor_is_not_let_go_before_it_has_answered);
 	tcase_add_test(tcase, what_is_no_order_does_no_harm);
 	suite_add_tcase(suite, tcase);
 	return suite;

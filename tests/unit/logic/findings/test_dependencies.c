@@ -178,6 +178,15 @@ START_TEST(disks)
 }
 END_TEST
 
+START_TEST(a_command_for_a_file_goes_before_the_general_remedy)
+{
+	d->file_error = "/e/invitations can be read by others; run: chmod 600 /e/invitations";
+	d->file_remedy = "repair that file";
+	expect_finding("files", "/e/invitations can be read by others");
+	ck_assert_str_eq(list.at[0].remedy, "On mgt1: chmod 600 /e/invitations");
+}
+END_TEST
+
 START_TEST(keys_and_configuration)
 {
 	d->file_error = "cfg/collective is missing";
@@ -287,6 +296,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, addresses_are_missing_or_shared);
 	tcase_add_test(t, the_next_member_differs);
 	tcase_add_test(t, disks);
+	tcase_add_test(t, a_command_for_a_file_goes_before_the_general_remedy);
 	tcase_add_test(t, keys_and_configuration);
 	tcase_add_test(t, certificates);
 	tcase_add_test(t, hooks);
