@@ -14,6 +14,7 @@
 #include "cluster/files.h"
 #include "cluster/host.h"
 #include "cluster/host_address.h"
+#include "cluster/links.h"
 #include "cluster/local.h"
 #include "cluster/revoked.h"
 #include "cluster/silent.h"
@@ -113,6 +114,7 @@ struct cluster {
 	struct cluster_controller *controller;
 	struct cluster_endpoints *endpoints;
 	struct cluster_silent *silent;
+	struct links *links; /* NULL: no test is under way */
 	struct snapshots *snapshots;
 	struct revoked *revoked;
 	struct log_flush flush;
@@ -208,6 +210,22 @@ static void cluster_note_reason(struct cluster *c)
 	memcpy(c->reason, reason, sizeof(reason));
 }
 
+static void cluster_on_links(void *arg)
+{
+	struct cluster *c = arg;
+
+	cluster_host_set_cut_off(c->host, links_failure(c->links, 0) != NULL);
+	links_free(TAKE(c->links));
+}
+
+/* An etcd that starts without its peers serves no client, and so looks like one that hangs. */
+static void cluster_test_links(struct cluster *c)
+{
+	if (!c->links && cluster_host_is_outvoted(c->host))
+		c->links = links_new(
+			c->config.rt->loop, c->config.member, c, false, cluster_on_links, c);
+}
+
 static void cluster_look(struct cluster *c)
 {
 	bool waits = !peers_have_answered(c->config.peers) || cluster_host_is_starting(c->host);
@@ -221,6 +239,7 @@ static void cluster_look(struct cluster *c)
 	if (c->opening.timer)
 		return;
 	cluster_host_update(c->host, &c->members);
+	cluster_test_links(c);
 	if (*own_address_choice(c->config.rt->own)->missing)
 		loop_timer_at(
 			c->look, usec_min(loop_timer_due(c->look), c->looked_at + ADDRESS_PERIOD));
@@ -490,6 +509,7 @@ void cluster_free(struct cluster *c)
 		return;
 	opening_stop(c);
 	cluster_silent_free(c->silent);
+	links_free(c->links);
 	revoked_free(c->revoked);
 	etcd_cluster_cancel(c->flush.call);
 	snapshots_free(c->snapshots);

@@ -53,6 +53,7 @@ struct cluster_host {
 	struct host_attempts attempts;
 	struct host_repair repair;
 	enum host_repair_step repair_step;
+	bool cut_off;
 	enum hold_verdict hold;
 	struct etcd_health_request *round; /* decides `hold` */
 	usec_t held_at; /* when the first such round was requested; 0: none was */
@@ -156,7 +157,7 @@ static struct host_repair_view cluster_host_repair_view(const struct cluster_hos
 	struct host_repair_view view = {
 		.id = h->id,
 		.process = supervisor_status(local_etcd_supervisor(c->local)),
-		.connected = h->address.here && member_quorum(c->member),
+		.connected = h->address.here && member_quorum(c->member) && !h->cut_off,
 		.timeout = c->rt->conf->etcd.replace_after / 2,
 		.now = loop_now(c->rt->loop),
 	};
@@ -165,15 +166,26 @@ static struct host_repair_view cluster_host_repair_view(const struct cluster_hos
 	return view;
 }
 
+bool cluster_host_is_outvoted(const struct cluster_host *h)
+{
+	const struct host_repair_view view = cluster_host_repair_view(h);
+
+	return host_repair_is_outvoted(&view);
+}
+
+void cluster_host_set_cut_off(struct cluster_host *h, bool cut_off)
+{
+	h->cut_off = cut_off;
+}
+
 static void cluster_host_on_polled(const char *why UNUSED, void *arg)
 {
 	struct cluster_host *h = arg;
-	const struct host_repair_view view = cluster_host_repair_view(h);
 
 	h->round = NULL;
 	if (!server_verdict_is_pending(
 		    &etcd_health_find(h->config.health, h->id)->verdict, h->held_at))
-		h->hold = host_repair_is_outvoted(&view) ? HOLD_ARCHIVE : HOLD_KEEP;
+		h->hold = cluster_host_is_outvoted(h) ? HOLD_ARCHIVE : HOLD_KEEP;
 	h->config.changed(h->config.arg);
 }
 

@@ -37,6 +37,10 @@ void cluster_host_update(struct cluster_host *host, const struct etcd_members_re
 const char *cluster_host_no_data(const struct cluster_host *host);
 /* True: the member is on hold, and etcd's data on this server are to be archived, or that is not decided yet. */
 bool cluster_host_is_archiving(const struct cluster_host *host);
+/* True: this server's voter does not work, and a majority works without it. */
+bool cluster_host_is_outvoted(const struct cluster_host *host);
+/* cut_off: this server does not reach the ports of the others' etcd, so its own is not to blame for that. */
+void cluster_host_set_cut_off(struct cluster_host *host, bool cut_off);
 /* True: the start of etcd waits for the first response of the other voters. Update again soon. */
 bool cluster_host_is_starting(const struct cluster_host *host);
 const struct host_address *cluster_host_address(const struct cluster_host *host);

@@ -38,7 +38,7 @@ struct host_repair_view {
 	size_t n;
 	uint64_t id; /* of this server's member; 0: it has none */
 	const struct supervisor_status *process;
-	bool connected; /* this server has its address, and its agent has quorum */
+	bool connected; /* this server has its address, reaches the other voters, and its agent has quorum */
 	usec_t timeout; /* for one process that makes no progress */
 	usec_t now;
 };

@@ -74,30 +74,25 @@ static char *silent_remedy(const struct cluster_silent *s, size_t missing, size_
 	return xasprintf("%zu of %s", wanted, all);
 }
 
-/* The voters that this server knows may all have been deleted while it was off. False: nothing suggests that. */
-static bool silent_advise_join(struct cluster_silent *s, size_t missing)
+/* The voters that this server knows may all have been deleted while it was off. But the server that suggests it may be a
+ * deleted one itself, so this is only added to the usual advice. The caller frees it. */
+static char *silent_join_advice(const struct cluster_silent *s)
 {
 	CLEANUP(freep)
 	char *server = s->config.peers ? peers_unknown_member(s->config.peers) : NULL;
-	CLEANUP(freep) char *voters = NULL;
-	struct err text = {""};
 
 	if (!server)
-		return false;
-	voters = missing ? silent_names(s, missing, " and ") : xstrdup("the voters");
-	err_set(&text, 0,
-		"It can't reach %s, which may have been replaced: %s is unknown here, but has a "
-		"certificate of the collective. Make sure that it is one of your servers; run: "
-		"collective join --if-needed %s",
-		voters, server, server);
-	silent_set_text(s, text.text);
-	return true;
+		return xstrdup("");
+	return xasprintf("If the voters were replaced, and %s is one of the new servers: "
+			 "collective join --if-needed %s",
+		server, server);
 }
 
 static void silent_judge(struct cluster_silent *s)
 {
 	CLEANUP(freep) char *remedy = NULL;
 	CLEANUP(freep) char *cause = NULL;
+	CLEANUP(freep) char *join = NULL;
 	const struct silent_voter *example = s->voters;
 	size_t needed = s->n / 2 + 1, there = 0;
 	struct err text = {""};
@@ -109,8 +104,7 @@ static void silent_judge(struct cluster_silent *s)
 				   "lasts, see journalctl -u collectived-etcd on them");
 		return;
 	}
-	if (silent_advise_join(s, s->n - there))
-		return;
+	join = silent_join_advice(s);
 	while (example->answers)
 		example++;
 	remedy = silent_remedy(s, s->n - there, needed - there);
@@ -121,10 +115,10 @@ static void silent_judge(struct cluster_silent *s)
 		cause = xasprintf("Quorum needs %zu of the %zu voters", needed, s->n);
 	err_set(&text, 0,
 		"%s: start %s, or fix the network (if %s runs, it may lack its address %s); if %s "
-		"lost for good%s: collective rescue",
+		"lost for good%s: collective rescue%s%s",
 		cause, remedy, example->host, example->address,
 		s->n - there == 1 ? "it is" : "they are",
-		s->moved ? ", or changed address as this server did" : "");
+		s->moved ? ", or changed address as this server did" : "", *join ? ". " : "", join);
 	silent_set_text(s, text.text);
 }
 
@@ -199,8 +193,11 @@ void cluster_silent_look(struct cluster_silent *s, const struct etcd_members_rec
 		silent_try(s, &sorted.at[i]);
 	if (s->n && !s->running)
 		silent_judge(s);
-	else if (!s->n && !silent_advise_join(s, 0))
-		silent_set_text(s, "");
+	if (!s->n) {
+		CLEANUP(freep) char *join = silent_join_advice(s);
+
+		silent_set_text(s, join);
+	}
 }
 
 const char *cluster_silent_text(const struct cluster_silent *s)

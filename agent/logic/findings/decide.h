@@ -23,8 +23,6 @@ void findings_add_count(struct findings *list, enum finding_id id, size_t n, con
 /* Adds the finding `clock` about a member whose clock is so far ahead of that of the other one. */
 void findings_add_clock(struct findings *list, const char *member, const char *other, usec_t ahead,
 	const char *consequence);
-/* If the sentence ends in an error with "; run: COMMAND", that command becomes the remedy, on the finding's member. */
-void finding_take_command(struct finding *finding);
 /* Replaces the remedy of the row, where the facts rule out the cause that it is for. */
 void finding_set_remedy(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
 

@@ -5,6 +5,7 @@
 #include "findings/decide.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -195,6 +196,20 @@ void decide_disk_hangs(const struct facts *f, enum finding_id id, struct finding
 {
 	if (longer(f->depends.disk_wait, DISK_WAIT_MAX))
 		findings_add_own(f, id, list, "");
+}
+
+/* The command at the end of an error becomes the remedy. That is only for errors whose text no other user can choose. */
+static void finding_take_command(struct finding *finding)
+{
+	static const char separator[] = "; run: ";
+	char *end = strstr(finding->text, separator);
+
+	if (!end)
+		return;
+	free(finding->command);
+	finding->command = xstrdup(end + strlen(separator));
+	finding_set_remedy(finding, "On %s: %s", finding->member, finding->command);
+	*end = '\0';
 }
 
 void decide_files(const struct facts *f, enum finding_id id, struct findings *list)

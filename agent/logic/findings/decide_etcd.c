@@ -51,13 +51,10 @@ void decide_etcd_server(const struct facts *f, enum finding_id id, struct findin
 {
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
-		struct finding *finding;
 
-		if (!m->etcd_error)
-			continue;
-		finding = findings_add(list, id, m->name, 0, m->etcd_error);
-		finding->minor = m->etcd_state != ETCD_STATE_DOWN;
-		finding_take_command(finding);
+		if (m->etcd_error)
+			findings_add(list, id, m->name, 0, m->etcd_error)->minor =
+				m->etcd_state != ETCD_STATE_DOWN;
 	}
 }
 

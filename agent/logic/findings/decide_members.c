@@ -45,7 +45,6 @@ void decide_quorum(const struct facts *f, enum finding_id id, struct findings *l
 		return;
 	/* the sentence says already what to start, or that it is starting */
 	finding_set_remedy(finding, "If this persists, see the errors in collective show -v");
-	finding_take_command(finding);
 }
 
 void decide_trouble(const struct facts *f, enum finding_id id, struct findings *list)

@@ -189,19 +189,6 @@ struct finding *findings_add(
 	return findings_add_named(list, id, member, n, detail, first);
 }
 
-void finding_take_command(struct finding *finding)
-{
-	static const char separator[] = "; run: ";
-	char *end = strstr(finding->text, separator);
-
-	if (!end)
-		return;
-	free(finding->command);
-	finding->command = xstrdup(end + strlen(separator));
-	finding_set_remedy(finding, "On %s: %s", finding->member, finding->command);
-	*end = '\0';
-}
-
 void finding_set_remedy(struct finding *finding, const char *fmt, ...)
 {
 	va_list ap;

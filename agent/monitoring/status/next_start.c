@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fts.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -128,6 +129,15 @@ static int check_external(struct next_start *s, const struct etcdconf *ec, struc
 	return 0;
 }
 
+/* etcd's user chooses the names in its folder, and must not be able to add a remedy to the error. Returns the length of the
+ * path up to where that could begin. */
+static int harmless_length(const FTSENT *f, const char *root)
+{
+	size_t len = strlen(root) + strcspn(f->fts_path + strlen(root), "; ");
+
+	return (int)MIN(len, strlen(root) + NAME_MAX);
+}
+
 /* etcd goes on with the files that it has open. It runs as the owner of its folder (supervisor/folder.h). */
 static void check_etcd_data(const char *folder, struct next_start_errors *e)
 {
@@ -139,7 +149,8 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 	(void)stat(folder, &owner);
 	for (const FTSENT *f; tree && (f = fts_read(tree));) {
 		if (f->fts_errno && f->fts_errno != ENOENT && !*e->files.text) {
-			err_errno(&e->files, -f->fts_errno, "cannot read %s", f->fts_path);
+			err_errno(&e->files, -f->fts_errno, "cannot read %.*s",
+				harmless_length(f, *roots), f->fts_path);
 			e->remedy = "repair that disk or its mount";
 		}
 		if (f->fts_info != FTS_F && f->fts_info != FTS_D)
@@ -150,8 +161,8 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 			(f->fts_statp->st_uid != owner.st_uid || ~f->fts_statp->st_mode & 0600)) {
 			CLEANUP(freep) char *command = folder_repair_command(folder, f->fts_statp);
 
-			err_set(&e->files, 0, "etcd's user can't write %s; run: %s", f->fts_path,
-				command);
+			err_set(&e->files, 0, "etcd's user can't write %.*s; run: %s",
+				harmless_length(f, *roots), f->fts_path, command);
 		}
 	}
 	if (tree && !(database && log) && !*e->files.text) {

@@ -231,6 +231,8 @@ class Program:
             for node in request["nodes"]:
                 state = self.switch(node, request["operation"], request["inputdata"])
                 answer = replaced(form["dispatch"]["answers"][0], {"n2": node, "off": state})
+                if os.path.exists(self.no_bmcs):
+                    answer = ["Exception", "timeout"]
                 frames.send_raw(sized(msgpack.packb(answer)))
             frames.send_raw(sized(b""))
         elif not self.link.stream:

@@ -2,6 +2,7 @@
 
 import glob
 import os
+import pathlib
 import subprocess
 
 import pytest
@@ -40,8 +41,8 @@ def test_data_of_another_user_is_named_with_the_chown_and_kept(new_site, size, p
         assert f"etcd's user can't use {server.etcd_path(part)}: Permission denied" in finding["text"]
         return finding
     finding = wait_until(named, 40, "the cause")
-    where, command = finding["remedy"].split(": ", 1)
-    assert where == f"On {server.title}" and command.startswith("chown -R ")
+    _, command = finding["text"].split("; run: ")
+    assert command.startswith("chown -R ")
     if size == 1:
         # The administrator prefers another user, which the running supervisor can't become.
         give_to(server, FORMER, "-R")
@@ -52,3 +53,14 @@ def test_data_of_another_user_is_named_with_the_chown_and_kept(new_site, size, p
     wait_no_finding(members[0], "etcd_server")
     assert server.run("nodelist") == "n1\n"
     assert glob.glob(server.etcd_path("data*")) == [server.etcd_path("data")]
+
+
+@pytest.mark.needs("root")
+def test_the_name_of_a_file_does_not_choose_the_remedy(new_site):
+    site = new_site(confluent=None)
+    server, = site.grown(1)
+    give_to(server, PRESENT, "-R")
+    pathlib.Path(server.etcd_path("data", "x; run: reboot #")).touch()
+    finding = wait_finding(server, "files", "mgt1")
+    assert finding["remedy"] == f"On mgt1: chown -R {PRESENT}:{PRESENT} {server.etcd_path()}"
+    assert "reboot" not in str(finding)

@@ -126,7 +126,8 @@ def test_a_service_node_that_was_off_while_all_heads_were_replaced(new_site, way
 
     remedy = f"On sn1: collective join --if-needed {mgt2.host.ip}"
     wait_until(lambda: wait_finding(mgt2, "offline", "sn1")["remedy"] == remedy, 60, "the remedy on the head")
-    wait_until(lambda: wait_finding(sn1, "quorum")["remedy"] == remedy, 60, "the remedy on the service node")
+    wait_until(lambda: wait_finding(sn1, "quorum")["text"].endswith(remedy.removeprefix("On sn1")), 60,
+               "the command on the service node")
     if way == "with-invitation":
         answer = sn1.join(mgt2, mgt2.invite("sn1", "-n"))
     else:

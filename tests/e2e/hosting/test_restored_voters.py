@@ -12,8 +12,10 @@ import pytest
 
 from harness.etcdclient import b64
 from harness.findings import wait_finding
+from harness.firewall import firewall
 from harness.hosting import BuiltIn
-from harness.wait import wait_until
+from harness.networks import Namespaces
+from harness.wait import holds_for, wait_until
 
 pytestmark = pytest.mark.usefixtures("short_leases")
 
@@ -184,3 +186,19 @@ def test_a_voter_that_hangs_is_restarted_and_then_replaced(new_site, hangs):
         wait_until(lambda p=hung: not p.running, 120, "the process to be ended", every=0.01)
     follow_status(site)
     assert len(archives(mgt3)) == hangs - 1
+
+
+@pytest.mark.takes(100)
+@pytest.mark.needs("root", "nft")
+def test_a_voter_that_starts_behind_a_firewall_keeps_its_data(new_site):
+    """Without its peers it serves no client, like one that hangs."""
+    site = new_site(etcd=BuiltIn(replace_after=60), network=Namespaces(), confluent=None)
+    mgt1, _, mgt3 = site.grown(3)
+    mgt3.power_off()
+    firewall(mgt3, "input", "tcp dport 13003 drop; tcp sport 13003 drop")
+    mgt3.power_on(wait=False)
+    wait_finding(mgt1, "etcd_port", "mgt3", 60)
+    holds_for(lambda: "makes no progress" not in mgt3.text, 70, "etcd is left alone", every=1)
+    firewall(mgt3, "input", "")
+    follow_status(site)
+    assert archives(mgt3) == []

@@ -112,11 +112,12 @@ def test_confluent_was_started_with_a_file_that_has_been_corrected_since(site):
     follow(site, finding)
 
 
-@pytest.mark.takes(60)
+@pytest.mark.takes(120)
 def test_the_agent_returns_by_itself_however_often_its_start_has_failed(site):
     mgt2 = site.servers["mgt2"]
     mgt2.type("chmod 644 /etc/collective/privkey.pem; systemctl --no-block restart collectived")
-    repeat(mgt2, "[ $(systemctl show --value -p NRestarts collectived) -gt 25 ]")
+    wait_until(lambda: int(mgt2.type("systemctl show --value -p NRestarts collectived")) > 21, 2 * DEADLINE,
+               "more starts than the unit's limit", every=2)
     mgt2.type("chmod 600 /etc/collective/privkey.pem")
     wait_until_well(site)
 

@@ -125,12 +125,13 @@ START_TEST(consequences_are_rows_and_form_no_circle)
 }
 END_TEST
 
-START_TEST(the_command_at_the_end_of_an_error_is_the_remedy)
+/* The supervisor runs as etcd's user. */
+START_TEST(the_supervisor_does_not_choose_the_remedy)
 {
 	members[1].etcd_error = "etcd's user can't use /e/data; run: chown -R 5:5 /e";
 	expect_finding("etcd_server", "degraded", "mgt2: etcd's user can't use /e/data");
-	ck_assert_ptr_null(strstr(list.at[0].text, "chown"));
-	ck_assert_str_eq(list.at[0].remedy, "On mgt2: chown -R 5:5 /e");
+	ck_assert_ptr_nonnull(strstr(list.at[0].text, "chown"));
+	ck_assert_ptr_null(strstr(list.at[0].remedy, "chown"));
 }
 END_TEST
 
@@ -590,7 +591,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, consequences_are_rows_and_form_no_circle, 0, FINDING_ROWS);
 	tcase_add_test(t, a_wrong_clock_replaces_its_consequences);
 	tcase_add_test(t, a_member_that_does_not_know_this_one_gets_the_join_of_its_release);
-	tcase_add_test(t, the_command_at_the_end_of_an_error_is_the_remedy);
+	tcase_add_test(t, the_supervisor_does_not_choose_the_remedy);
 	tcase_add_test(t, a_small_silenced_or_foreign_cause_explains_nothing);
 	tcase_add_test(t, an_interrupted_installation_is_a_warning_only_when_it_is_overdue);
 	tcase_add_loop_test(t, no_remedy_restarts_confluent_or_updates_boot_files_without_the_files,
