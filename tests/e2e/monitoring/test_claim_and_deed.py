@@ -14,7 +14,8 @@ from harness.room.use import Users
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
-ROUNDS = int(os.environ.get("FAULT_ROUNDS", "8"))
+ROUNDS = int(os.environ.get("FAULT_ROUNDS", "27"))  # enough for each event to have a turn
+ROOMS = 3  # that share the rounds
 EVENTS = [text.strip() for text in os.environ.get("FAULT_EVENTS", "").split(";") if text.strip()]
 
 
@@ -27,10 +28,11 @@ def make_room():
         rounds.judge_recovery(room)
         room.users.ledger.start()
         yield room
-        room.users.ledger.ended.set()
     finally:
+        if room.users:
+            room.users.ledger.ended.set()
+        print(room.folder, room.log()[-30000:])
         room.close()
-        print(room.folder)
 
 
 def play(room, texts):
@@ -46,9 +48,10 @@ def play(room, texts):
 @pytest.mark.essential
 @pytest.mark.takes(200)
 def test_the_claims_hold_in_a_fixed_round(room):
-    play(room, ["drain@4 confluent-stopped@3 stop@2 ~1"])
+    play(room, ["drain@4 drop-ins-purged@2 confluent-killed@1 stop@3 ~1"])
 
 
-@pytest.mark.takes(1500)
-def test_the_claims_hold_in_random_rounds(room):
-    play(room, EVENTS or rounds.draw(SEED, ROUNDS))
+@pytest.mark.takes(1300)
+@pytest.mark.parametrize("part", range(1 if EVENTS else ROOMS))
+def test_the_claims_hold_in_random_rounds(room, part):
+    play(room, EVENTS or rounds.draw(SEED, ROUNDS)[part::ROOMS])

@@ -27,7 +27,8 @@ NO_REMEDY = re.compile(r"collective (show|status|check|plan|etcdctl alarm|rescue
 WORDS = {
     r"Start it\b": "systemctl start collectived",
     r"start the web server and confluent": "systemctl start httpd confluent",
-    r"of /etc/confluent/ssh/.* its mode to 600": "cd /etc/confluent/ssh; chown confluent ca automation; chmod 600 ca automation",
+    r"of /etc/confluent/ssh/.* its mode to 600":
+        "cd /etc/confluent/ssh; chown confluent ca automation; chmod 600 ca automation",
     r"timedatectl set-ntp true": "timedatectl set-ntp true",
 }
 
@@ -47,8 +48,9 @@ def status(server):
     _, log, _ = server.boot.ask("journalctl", "--boot", "--lines=10", "--output=cat", "--unit=collectived")
     if refusals := re.findall(r"error: agent: (.*)", log):
         errors["no_start"] = refusals[-1] + " && systemctl start collectived"
-    return {"verdict": "unknown", "findings": [
-        {"id": name, "level": "critical", "member": server.name, "text": text, "remedy": ""} for name, text in errors.items()]}
+    findings = [{"id": name, "level": "critical", "member": server.name, "text": text, "remedy": ""}
+                for name, text in errors.items()]
+    return {"verdict": "unknown", "findings": findings}
 
 
 def statuses(room):

@@ -1,8 +1,8 @@
 """What happens in a machine room.
 
 An event is a generator. It begins before its `yield`, and its cause ends after it: power returns, or a typing error is
-corrected. Damage that remains is left to the remedies. Of the events of a round, those that stand first here begin first,
-so those that need a sound site are at the top."""
+corrected. Damage that remains is left to the remedies. The events of a round begin in the order of this file, so
+those that need a sound site are at the top."""
 
 import collections
 import contextlib
@@ -127,7 +127,8 @@ change("mistyped-address", "nodegroupattrib compute bmc={nod}-bmc", "nodegroupat
 change("wrong-password", "nodegroupattrib compute bmcpass=wrong",
        f"nodegroupattrib compute bmcpass={BMC_PASSWORD}", real=True)
 change("dark-rack", "nodedefine dark[1:12] bmc=10.77.0.{n1+200} console.method=ipmi hardwaremanagement.method=ipmi "
-       f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD} collective.manager={{server}} collective.managercandidates={{server}} "
+       f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD} "
+       "collective.manager={server} collective.managercandidates={server} "
        "&& { nodepower dark[1:12]; :; }", "noderemove dark[1:12]", real=True)
 
 

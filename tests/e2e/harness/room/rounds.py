@@ -1,7 +1,7 @@
 """Draws rounds of events, and tests what the status claims during and after each.
 
-A round is written as `EVENT@SERVER … stop@SERVER ~NUMBER`. SERVER is 1 to 3 for a head, and 4 for the service node. `stop`
-names the server that is switched off if the status allows it. NUMBER decides the rest, such as pauses and orders."""
+A round is written as `EVENT@SERVER … stop@SERVER ~NUMBER`. SERVER is 1 to 3 for a head, and 4 for the service node.
+`stop` names the server that is switched off if the status allows it. NUMBER decides the rest, such as pauses."""
 
 import contextlib
 import random
@@ -14,8 +14,8 @@ from . import administrator
 from .events import EVENTS, restart_agents
 
 NOTICE = 45  # seconds in which the status has to notice a fault that a user has met
-# The same for a console that nobody uses. Confluent needs up to 40 s to miss a BMC, and the agent then allows 30 s for a new
-# connection.
+# The same for a console that nobody uses. Confluent needs up to 40 s to miss a BMC, and the agent then allows
+# 30 s for a new connection.
 NOTICE_UNUSED = 90
 CRASH = re.compile(r"collectived\S*: Main process exited, code=(dumped|killed), status=\d+/(SEGV|ILL|BUS|FPE)")
 
@@ -120,7 +120,8 @@ def play(room, text):
             room.note(f"EVENT {name} at {room.members[place]}")
             causes.enter_context(EVENTS[name].play(room, room.members[place], chance))
             room.let_pass(chance.choice([0, 2, 15]))
-        # A use shows a fault to the agents, so at first the site is only watched. A fault may take some time to do harm.
+        # A use shows a fault to the agents, so at first the site is only watched, for as long as a fault may take
+        # to do harm.
         judge_ok(room, room.users.consoles.failures, NOTICE_UNUSED, at_least=NOTICE)
         if "all-agents-restarted" in places:
             judge_restart(room)

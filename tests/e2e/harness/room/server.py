@@ -50,7 +50,8 @@ STAND_IN = {
     "opt/confluent/bin/confluentdbutil": standin_machine.DBUTIL,
     "opt/confluent/bin/confetty": "#!/bin/sh\n",
     "etc/confluent-dump": json.dumps({"main": {"nodegroups": {}, "nodes": {}}}),
-    "etc/systemd/system/confluent.service": confluent_machine.UNIT.format(start="ExecStart=/opt/confluent/bin/confluent"),
+    "etc/systemd/system/confluent.service":
+        confluent_machine.UNIT.format(start="ExecStart=/opt/confluent/bin/confluent"),
     "etc/passwd": f"root:x:0:0::/root:/bin/bash\nconfluent:x:{CONFLUENT_UID}:{CONFLUENT_UID}::{FILES}:/bin/false\n",
     "etc/group": f"root:x:0:\nconfluent:x:{CONFLUENT_UID}:\n"}
 INSTALL_STAND_IN = f"""
@@ -70,7 +71,8 @@ class Boot(confluent_machine.Server):
     def confluent(self):
         if CONFLUENT:
             files, binds = super().software()
-            return files | {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD + WANTED}, binds
+            files |= {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD + WANTED}
+            return files, binds
         return dict(STAND_IN), [f"--bind-ro={pathlib.Path(__file__).parents[2]}:/opt/standin",
                                 f"--bind-ro={self.room.folder}/built:/srv/built"]
 

@@ -1,8 +1,8 @@
 """The site of the machine room: three heads and a service node, each a booted machine with confluent.
 
 All servers, the BMCs and the users are on the wire. The heads also have a campus network, with their default route.
-/var/lib/confluent is shared by FUSE. With CONFLUENT, confluent, its BMCs and Apache are real, and with RELEASE the agent
-comes from the package. Otherwise the servers have the stand-in for confluent, and the build."""
+/var/lib/confluent is shared by FUSE. With CONFLUENT, confluent, its BMCs and Apache are real, and with RELEASE the
+agent comes from the package. Otherwise the servers have the stand-in for confluent, and the build."""
 
 import contextlib
 import os
@@ -45,7 +45,8 @@ class Mounts:
 
 
 class MachineRoom(Room):
-    """`members` has the heads, and then the service node. `changes` has commands that wait for a member that can write."""
+    """`members` has the heads, and then the service node. `changes` has commands that wait for a member that can
+    write. The test sets `users` (use.py)."""
 
     def __init__(self):
         if not shutil.which("bindfs"):
@@ -53,6 +54,7 @@ class MachineRoom(Room):
         super().__init__()
         self.members, self.former, self.changes = [], [], []
         self.notes, self.findings, self.cuts, self.addresses = [], set(), [], {}
+        self.users = None
         self.mounts = Mounts()
         self.exports = pathlib.Path(self.folder, "exports")
         self.share = self.export()
