@@ -14,7 +14,7 @@ from harness.room.use import Users
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
-ROUNDS = int(os.environ.get("FAULT_ROUNDS", "27"))  # enough for each event to have a turn
+ROUNDS = int(os.environ.get("FAULT_ROUNDS", "27"))  # about one turn for each event
 ROOMS = 3  # that share the rounds
 EVENTS = [text.strip() for text in os.environ.get("FAULT_EVENTS", "").split(";") if text.strip()]
 
