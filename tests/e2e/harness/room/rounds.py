@@ -12,6 +12,8 @@ from ..agent import SANITIZER_REPORT
 from ..wait import wait_until
 from . import administrator
 from .events import EVENTS, restart_agents
+from .site import NODES
+from .use import failure_of
 
 NOTICE = 45  # seconds in which the status has to notice a fault that a user has met
 # The same for a console that nobody uses. Confluent needs up to 40 s to miss a BMC, and the agent then allows
@@ -73,6 +75,11 @@ def judge_stop(room, server, failed):
     if not server.boot or not administrator.can_stop(room, server):
         return
     failed |= room.users.use()
+    # Excluded: a member without quorum can't learn of the failover, and goes on asking the former manager.
+    for one, answer in administrator.statuses(room).items():
+        if not answer.get("quorum"):
+            failed |= {failure_of(name, one, node) for name in ("power", "remote power") for node in NODES}
+            failed.add(failure_of("a console", one))
     server.power_off()
     wait_for_use(room, f"the site to work without {server}, which could be stopped", administrator.RECOVERY, failed)
     server.power_on()

@@ -154,6 +154,10 @@ class Ledger(threading.Thread):
         return sorted(set(names) - {name for frame in stored for name in frame})
 
 
+def failure_of(use, server, node=None):
+    return f"{use} of {node} at {server}" if node else f"{use} at {server}"
+
+
 class Users:
     def __init__(self, room):
         self.room, self.consoles, self.ledger = room, Consoles(room), Ledger(room)
@@ -167,7 +171,7 @@ class Users:
             errors = dict.fromkeys(NODES if "power" in name else [None], repr(error))
         if errors:
             self.room.note(f"{name} at {server} fails: {list(errors)} {set(errors.values())}")
-        return {f"{name} of {node} at {server}" if node else f"{name} at {server}" for node in errors}
+        return {failure_of(name, server, node) for node in errors}
 
     def use(self):
         """Uses everything on each server that is on."""
