@@ -194,6 +194,7 @@ def test_a_voter_that_starts_behind_a_firewall_keeps_its_data(new_site):
     """Without its peers it serves no client, like one that hangs."""
     site = new_site(etcd=BuiltIn(replace_after=60), network=Namespaces(), confluent=None)
     mgt1, _, mgt3 = site.grown(3)
+    mgt1.run("nodedefine n1")
     mgt3.power_off()
     firewall(mgt3, "input", "tcp dport 13003 drop; tcp sport 13003 drop")
     mgt3.power_on(wait=False)

@@ -36,6 +36,8 @@ ENVIRONMENT = """[Manager]
 DefaultEnvironment=LD_PRELOAD=/srv/room/clock.so CLOCK_JUMP_BY=/srv/room/clock GOMAXPROCS=1 \\
     ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0:quarantine_size_mb=32:handle_sigill=1
 """
+# The agent's own children do not get that environment.
+LEAK_SEARCH = "[Service]\nSystemCallFilter=ptrace\nCapabilityBoundingSet=CAP_SYS_PTRACE\n"
 TIMEDATECTL = """#!/bin/sh
 [ "$*" != "set-ntp true" ] || dd if=/dev/zero of=/srv/room/clock bs=16 count=1 conv=notrunc status=none
 """
@@ -87,6 +89,7 @@ class Boot(confluent_machine.Server):
         binds += [f"--bind={server.logs}:{LOGS}", f"--bind={server.outside}:/srv/room",
                   f"--bind={server.outside}/journal:/var/log/journal", f"--bind={self.room.exports}:/srv/exports"]
         if not RELEASE:
+            files["etc/systemd/system.control/collectived.service.d/leaks.conf"] = LEAK_SEARCH
             folder = os.path.dirname(os.path.realpath(shutil.which(etcd_binary())))
             binds += [f"--bind-ro={path}:/usr/libexec/collective/{os.path.basename(path)}"
                       for path in glob.glob(f"{folder}/etcd*")]
