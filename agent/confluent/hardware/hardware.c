@@ -340,13 +340,15 @@ void hardware_set_port_closed(struct hardware *hardware, bool closed)
 	hardware->port_closed = closed;
 }
 
-/* True: a node that came here would lose its BMC, its remote commands or its console. */
+/* True: a node that came here would lose its BMC, its remote commands or its console. A program that is fed may be
+ * meant to run without consoles, and so without a guard. */
 static bool hardware_is_last_choice(const struct hardware *hardware)
 {
 	const struct guard_client *guard = hardware->config.guard_client;
 
 	return hardware_outcomes(hardware)->nodes.failing || hardware->port_closed ||
-	       (guard_trouble(guard) && !guard_finds_no_process(guard));
+	       (hardware_is_followed(hardware) && guard_trouble(guard) &&
+		       !guard_finds_no_process(guard));
 }
 
 static struct outage_inspection hardware_on_inspect(void *arg)
