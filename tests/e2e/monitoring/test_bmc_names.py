@@ -48,6 +48,8 @@ def test_check_and_drain_compare_the_candidates(new_site, count):
     names.names["n3-bmc"] = "127.1.0.3"
     unknown = "mgt2 can't resolve the BMCs of 2 nodes, unlike another candidate: n[1:2]"
     wait_until(lambda: check(mgt1) == [unknown], 90, "both members to have their programs and the nodes")
+    wait_until(lambda: mgt2.collective("status", "--can-stop", "mgt1", timeout=200).rc == 0, 200,
+               "the program of mgt1 to have time for the question about its jobs")
     advice = mgt2.collective("status", "--can-stop", "mgt1", timeout=200)
     assert advice.rc == 0 and f"Warning: {unknown}. Add the names" in advice.err, advice
     assert "resolve" not in mgt1.collective("status", "--can-stop", "mgt2", timeout=200).err
