@@ -87,6 +87,13 @@ static const struct roster_member *find_host(
 
 /* ---- states ---- */
 
+/* The leader writes etcd/members some seconds after a voter has moved. A round may have read etcd's own list since. */
+static bool is_misplaced(const struct etcd_record_member *entry, const struct etcd_member *listed)
+{
+	return local_etcd_is_misplaced(entry->peer, entry->client) ||
+	       local_etcd_is_misplaced(listed->peer, listed->client);
+}
+
 struct server_circumstances stop_voters_circumstances(
 	const struct member_parts *parts, const struct etcd_seen *seen)
 {
@@ -97,7 +104,7 @@ struct server_circumstances stop_voters_circumstances(
 		.learner = seen->listed.learner,
 		.built_in = parts->cluster,
 		.quorum = member_quorum(parts->member),
-		.misplaced = entry && local_etcd_is_misplaced(entry->peer, entry->client),
+		.misplaced = entry && is_misplaced(entry, &seen->listed),
 	};
 
 	if (!host)

@@ -53,6 +53,10 @@ def test_two_voters_exchange_their_addresses(new_site):
     for server, taken in ((mgt3, second), (mgt2, third)):
         site.wire.readdress(server.host, taken)
         server.power_on(wait=False)
+    # A stop must not be granted in the moment before the leader notices the exchange, so it is asked for at once.
+    wait_until(lambda: mgt2.collective("status", "--can-stop", "mgt1").rc == 0, 120, "mgt1 to be spared")
+    listed = site.etcd.call("/v3/cluster/member/list", {})["members"]
+    assert [m["peerURLs"] for m in listed if m["name"] == "mgt3"] == [[mgt3.etcd.config["listen-peer-urls"]]]
     site.settled(servers, 120)
     stop_and_write(mgt1, mgt2)
     wait_listed(site, [mgt2, mgt3])
