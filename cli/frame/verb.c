@@ -28,6 +28,19 @@ static const struct verb_option common[VERB_COMMON] = {
 	{'h', "help", OPTION_FLAG, .help = "print this help"},
 };
 
+/* Words that people try as commands, and that resemble the right one in meaning only. */
+static const struct {
+	const char *word, *hint;
+} guesses[] = {
+	{"add", "'collective invite' adds a member, and 'nodedefine' a node"},
+	{"backup", "'collective dump' makes a backup"},
+	{"list", "'collective status' lists the members, and 'nodelist' the nodes"},
+	{"logs", "'journalctl -u collectived' prints the log"},
+	{"members", "'collective status' lists the members"},
+	{"remove", "'collective delete' removes a member, and 'noderemove' a node"},
+	{"version", "'collective --version' prints the version"},
+};
+
 /* The words before the verb's name in a usage message. */
 static const char *usage_prefix(const struct verb *verb)
 {
@@ -277,6 +290,11 @@ static int verb_unknown(struct call *call, const char *name)
 	const struct verb *near = verb_nearest(name);
 
 	text_printable(name, strlen(name), shown);
+	for (size_t i = 0; i < ARRAY_SIZE(guesses); i++) {
+		if (text_eq(name, guesses[i].word))
+			return command_usage(
+				call, "unknown command '%s': %s", shown, guesses[i].hint);
+	}
 	if (near)
 		return command_usage(
 			call, "unknown command '%s', did you mean '%s'?", shown, near->name);
@@ -384,6 +402,8 @@ static int run_verb(
 		rc = CLI_OK;
 	} else if (rc < 0) {
 		output_line(call->err, "%s: %s", program, text.text);
+		if (verb->hint)
+			output_line(call->err, "%s: %s", program, verb->hint);
 		/* the exit status of upstream's programs */
 		rc = rc == -ERANGE && verb->program ? CLI_FAILED : CLI_USAGE;
 	} else if (verb_prepare(call, host, &text) < 0 && text_eq(verb->name, "show") &&

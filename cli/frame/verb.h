@@ -56,6 +56,8 @@ struct verb {
 	const char *help; /* one line */
 	const char
 		*details; /* follows it in the help of this verb and in the manual; may be NULL */
+	const char *
+		hint; /* follows an error of usage, where people expect the verb to do something else; may be NULL */
 	struct verb_option
 		options[VERB_OPTIONS_MAX]; /* ends with one that has neither letter nor name */
 	int (*run)(struct call *call);	   /* returns the exit status */
