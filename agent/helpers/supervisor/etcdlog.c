@@ -42,7 +42,7 @@ static const struct {
 /* What Go writes when a program has to end. */
 static const char *const go[] = {"panic: ", "fatal error: "};
 
-/* etcd warns of these while all is well: when it starts and ends, and when somebody only tries its port. */
+/* etcd reports these while all is well: when it starts and ends, and when somebody only tries its port. */
 static const struct {
 	const char *message; /* its beginning */
 	const char *error;   /* its end; NULL: any */
@@ -55,6 +55,11 @@ static const struct {
 	{"Running http and grpc server on single port", NULL},
 	{"stopping secure grpc server", "use of closed network connection"},
 	{"stopped secure grpc server", "use of closed network connection"},
+	/* From 3.6 on, each listener logs its end as an error, with a stack trace. */
+	{"setting up serving from embedded etcd failed", "use of closed network connection"},
+	{"setting up serving from embedded etcd failed", "http: Server closed"},
+	{"setting up serving from embedded etcd failed", "mux: server closed"},
+	{"setting up serving from embedded etcd failed", "mux: listener closed"},
 	/* from 3.5 on, "on client endpoint" or "on peer endpoint" follows */
 	{"rejected connection", "EOF"},
 	{"rejected connection", "use of closed network connection"},
@@ -227,8 +232,8 @@ static void etcdlog_on_json(struct etcdlog *o, const json *line)
 			etcdlog_set(&o->fatal, xstrdup(message));
 	}
 	/* while a server is away, etcd says so several times each five seconds */
-	if (level == LOG_LEVEL_WARNING &&
-		(etcdlog_is_harmless(line) || etcdlog_was_told(o, what ? what : "")))
+	if (etcdlog_is_harmless(line) ||
+		(level == LOG_LEVEL_WARNING && etcdlog_was_told(o, what ? what : "")))
 		level = LOG_LEVEL_DEBUG;
 	etcdlog_log(o, level, text);
 }

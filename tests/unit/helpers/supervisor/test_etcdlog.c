@@ -97,6 +97,9 @@ START_TEST(a_flood_does_not_fill_the_log)
 END_TEST
 
 #define WARN(text) "{\"level\":\"warn\",\"ts\":\"2026\",\"caller\":\"x.go:1\",\"msg\":" text "}\n"
+#define NOT_SERVING(error)                                                                         \
+	"{\"level\":\"error\",\"msg\":\"setting up serving from embedded etcd "                    \
+	"failed.\",\"error\":\"" error "\",\"stacktrace\":\"embed.(*Etcd).errHandler\"}\n"
 
 static const struct {
 	const char *text, *logged; /* NULL: nothing */
@@ -118,6 +121,13 @@ static const struct {
 		NULL},
 	{WARN("\"rejected connection\",\"error\":\"tls: bad certificate\""),
 		"rejected connection: tls: bad certificate"},
+	{NOT_SERVING("http: Server closed"), NULL},
+	{NOT_SERVING("mux: server closed"), NULL},
+	{NOT_SERVING("mux: listener closed"), NULL},
+	{NOT_SERVING("accept tcp 10.0.0.1:13003: use of closed network connection"), NULL},
+	{NOT_SERVING("too many open files"),
+		"setting up serving from embedded etcd failed.: too many open files (stacktrace "
+		"embed.(*Etcd).errHandler)"},
 	{"WARNING: 2026/12/23 04:10:07 [core] grpc: addrConn.createTransport failed\n", NULL},
 	{"{\"level\":\"info\",\"msg\":\"ready\"}\n", "ready"},
 };
