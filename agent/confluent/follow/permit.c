@@ -5,11 +5,13 @@
 
 #include "base/macros.h"
 
-/* A bridge before release 0.5.0 has one end for both rights. It gets that of the consoles this long before the lease ends. */
+/* A bridge older than 0.5.0 has a single deadline for serving nodes and for keeping consoles. So that its consoles outlast the
+ * lease, the agent withdraws the right to serve this long before the lease ends, and sends the consoles' later deadline
+ * instead. */
 #define EARLY (300 * USEC_PER_MSEC)
-/* What a busy confluent may need to begin with an order. */
+/* A busy confluent may need this long before it starts to carry out an order. */
 #define REACTION (5 * USEC_PER_SEC)
-/* The guard's answer is polled. */
+/* The agent checks at this interval whether the guard has accepted a deadline. */
 #define ARM_POLL (50 * USEC_PER_MSEC)
 
 #define WHY_LEASED  "the lease is valid, and the bridge has a current view"
@@ -80,13 +82,14 @@ const struct sm_machine permit_machine = {
 	.count = ARRAY_SIZE(states),
 };
 
-/* Confluent takes some 0.4 ms for each node. The limit is below the time for which its own writes wait for a barrier. */
+/* Confluent needs about 0.4 ms to stop serving a node. Writes from other confluents wait for this time, so its upper limit is
+ * shorter than their timeout. */
 usec_t permit_mute_time(size_t nodes)
 {
 	return usec_min(REACTION + (usec_t)nodes * 2 * USEC_PER_MSEC, 20 * USEC_PER_SEC);
 }
 
-/* With the longest member.ttl and hardware.grace, the limit keeps the deadline within what the guard accepts. */
+/* The upper limit keeps the guard's deadline in the range that it accepts, even with the longest member.ttl and hardware.grace. */
 usec_t permit_close_time(size_t nodes)
 {
 	return usec_min(PERMIT_HANG + (usec_t)nodes * 10 * USEC_PER_MSEC, 120 * USEC_PER_SEC);
@@ -108,7 +111,7 @@ bool permit_is_leased(const struct permit *p, usec_t now)
 	return state_is_leased(p->sm.state) && now < p->lease_end;
 }
 
-/* True: that time has come. Otherwise the next decision is due by then. */
+/* Returns true if the time `at` has come. Otherwise it schedules the next decision for that time at the latest. */
 static bool permit_due(struct permit *p, const struct permit_facts *f, usec_t at)
 {
 	if (f->now < at)
@@ -127,7 +130,7 @@ static void awaited_add(struct permit_awaited *a, int64_t revision, usec_t now)
 	a->last = MAX(a->last, revision);
 }
 
-/* Returns how long the wait has taken that ends with this revision; USEC_NEVER: none ends. */
+/* Ends the oldest wait if `revision` satisfies it, and returns how long it has lasted. Returns USEC_NEVER if no wait ends. */
 static usec_t awaited_confirm(struct permit_awaited *a, int64_t revision, usec_t now)
 {
 	usec_t since = a->since;
@@ -163,13 +166,14 @@ void permit_silenced(struct permit *p)
 	p->silenced = true;
 }
 
-/* The guard is armed only when it can find confluent's processes. */
+/* True if confluent is connected to the bridge. Only then can the guard find its processes and be armed. */
 static bool confluent_runs(const struct bridge_status *bridge)
 {
 	return bridge->state == BRIDGE_LOADING || bridge->state == BRIDGE_FOLLOWING;
 }
 
-/* True: confluent is the cause if somebody waits. One that is absent or loading serves nobody before it has the view. */
+/* True if confluent is to blame when a member waits for a revision. A confluent that is absent or loading is not: it serves no
+ * node until it has the current view. */
 static bool confluent_is_busy(const struct bridge_status *bridge)
 {
 	return bridge->state == BRIDGE_FOLLOWING ? bridge->busy : bridge->state == BRIDGE_WAITING;
@@ -180,7 +184,14 @@ static bool confluent_has_switched(const struct bridge_status *bridge)
 	return bridge->state == BRIDGE_FOLLOWING && bridge->switched;
 }
 
-/* Determines what may be confirmed. A view beyond `refused` proves that the status is newer than the order. */
+/*
+ * Sets the revision that this member may confirm to members that wait before they hand out a key. Usually that is the revision
+ * that confluent has applied. A confluent that serves no nodes can't answer one from old data, so it counts as having all that
+ * the bridge has.
+ *
+ * A status of the bridge may predate the order to stop serving. The order was sent before any view beyond the revision
+ * p->refused, so only a status with a later revision shows whether confluent has obeyed.
+ */
 static void permit_confirm(struct permit *p, const struct permit_facts *f)
 {
 	const struct bridge_status *bridge = &f->bridge;
@@ -188,7 +199,8 @@ static void permit_confirm(struct permit *p, const struct permit_facts *f)
 	if (p->refused && bridge->revision > p->refused &&
 		(confluent_has_switched(bridge) || !confluent_is_busy(bridge)))
 		p->muted = true;
-	/* The next bridge gets at least what the cache has now. */
+	/* A bridge that has ended may have left confluent silenced. It then serves again only with the next bridge's view,
+	 * which is at least as new as the cache is now. */
 	if (p->silenced && bridge->state == BRIDGE_UNREACHABLE)
 		p->confirmed = f->cached;
 	else if (p->muted || (p->silenced && !confluent_runs(bridge)))
@@ -198,15 +210,16 @@ static void permit_confirm(struct permit *p, const struct permit_facts *f)
 }
 
 /*
- * Sums up how long confluent keeps installers waiting, and sets rest_end when that reaches PERMIT_SLOW. A limit for single
- * waits would miss a confluent that always needs two seconds, with which no node ever gets a key.
+ * Detects a confluent that is too slow for installers. It adds up how long members have waited for confluent. When the sum
+ * reaches PERMIT_SLOW, confluent has to rest: it serves no booting nodes for PERMIT_REST, and nobody waits for it. A limit for
+ * single waits would miss a confluent that always needs two seconds, which is too long for every installer.
  *
  *     waits      |--4 s--|   |0.2 s|   |-----12 s-----|
  *                                              |--------14 s--------|     |----9 s-----
  *     the sum            4         0                  12           21                 ^ 30: it rests
  *
- * A prompt answer clears the sum, and waits that overlap count once. `slow` is the sum up to the beginning of the oldest open
- * wait. So it becomes negative when a part of that wait is not confluent's fault.
+ * A prompt answer clears the sum, and waits that overlap count once. p->slow holds the sum without the oldest wait that is still
+ * open, whose whole duration is added when it ends. To leave out a part of that wait, p->slow is lowered, even below zero.
  */
 static void permit_account(struct permit *p, const struct permit_facts *f)
 {
@@ -217,14 +230,17 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 	awaited_confirm(&p->impatient, p->confirmed, f->now);
 	if (took != USEC_NEVER)
 		p->slow = took <= PERMIT_PROMPT ? 0 : p->slow + took;
-	/* Time counts once, although the next wait has begun during this one. */
+	/* The next wait began before this one ended. Their overlap is subtracted here, because it is added again when that wait
+	 * ends. */
 	if (took != USEC_NEVER && p->awaited.since)
 		p->slow -= f->now - p->awaited.since;
-	/* The time does not count in which the agent is cut off, behind or without its bridge. */
+	/* The wait is not confluent's fault while the agent lacks its lease, its bridge, or the awaited revision in its own
+	 * cache. The sum then starts again at zero. */
 	if (f->lease_end <= f->now || f->bridge.state == BRIDGE_UNREACHABLE ||
 		(f->cached < p->awaited.first && f->now > awaited_deadline(&p->awaited, f->ttl)))
 		p->slow = p->awaited.since ? p->awaited.since - f->now : 0;
-	/* One that has said nothing lately is stalled, not slow: it is killed, or gets REACTION to catch up when it goes on. */
+	/* A confluent that has been silent for long is stalled, not slow. If it is not killed for that and resumes, it gets at
+	 * least REACTION to catch up before it has to rest. */
 	if (p->awaited.since && f->bridge.silent && f->now >= f->bridge.silent + PERMIT_SLOW / 2)
 		p->slow = usec_min(p->slow, PERMIT_SLOW - REACTION - (f->now - p->awaited.since));
 	left = usec_max(PERMIT_SLOW - p->slow, PERMIT_PROMPT);
@@ -237,14 +253,16 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 
 /* ---- kills ---- */
 
-/* Release 0.3.0 goes on after `ttl`, and may have spent half of that on its previous question. */
+/* True if a member of release 0.3.0 is about to stop waiting for this confluent. Such a member hands out the key regardless
+ * after `ttl`, and may have spent half of that time on its previous question. */
 static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
 {
 	return permit_due(p, f, awaited_deadline(&p->impatient, (f->ttl - f->ttl / 10) / 2));
 }
 
-/* True: confluent has been silent for PERMIT_HANG, counted from `from` at the earliest. Silence proves nothing while the whole
- * server may have stood still. While the shared files hang, no member can deploy, and the next confluent would hang, too. */
+/* True if confluent has been silent for PERMIT_HANG, counted from `from` at the earliest. The count also restarts when the
+ * agent regains its lease or wakes from a stall, because the whole server may have been frozen. It does not run while the
+ * shared files hang: no member can deploy then, and the next confluent would hang, too. */
 static bool permit_hang_due(struct permit *p, const struct permit_facts *f, usec_t from)
 {
 	const usec_t since = usec_max(usec_max(f->bridge.silent, p->leased_at),
@@ -254,19 +272,23 @@ static bool permit_hang_due(struct permit *p, const struct permit_facts *f, usec
 	       permit_due(p, f, usec_max(since, from) + PERMIT_HANG);
 }
 
-/* Replaces confluent's own watchdog. During a pause somebody may be examining confluent. */
+/* The agent replaces the watchdog of confluent 4, which is turned off. It does not kill during a pause, when an administrator
+ * may be examining confluent. */
 static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
 {
-	/* Each restart ends the outage, so a confluent that always hangs again would never give up its nodes. */
+	/* A restart resets the time for which confluent has been out of service. If one that hangs after each start were killed
+	 * each time, hardware.delay would never pass, and its nodes would never move. */
 	if (p->killed_at && f->bridge.silent < p->killed_at + PERMIT_RELAPSE)
 		return false;
 	return f->bridge.needs_watchdog && !f->paused && permit_hang_due(p, f, 0);
 }
 
-/* True: a node is about to reboot, which a confluent without a leader would offer the installer again. */
+/* True if a node's report that it is installed has waited too long for confluent. The node is about to reboot, and a confluent
+ * that has missed the report would offer it the installer again. */
 static bool permit_report_due(struct permit *p, const struct permit_facts *f)
 {
-	/* A bridge that has just replaced another needs the view before it can lead. No node reboots in that time. */
+	/* A bridge that has just started needs the view before confluent can join it. The extra time is safe, because no node
+	 * reboots that quickly. */
 	const usec_t joining = f->bridge.state == BRIDGE_WAITING ? REACTION : 0;
 
 	return permit_due(p, f, awaited_deadline(&p->reports, PERMIT_REPORT + joining));
@@ -288,12 +310,14 @@ static bool permit_join_overdue(struct permit *p, const struct permit_facts *f)
 	       permit_report_due(p, f);
 }
 
-/* A node that asks here alone has found no member whose confluent works, so a kill would free nobody. */
+/* True if confluent hangs while another member waits for it. This member's own waits do not count: a node that asks only here
+ * has found no member whose confluent works, so a kill would not help it. */
 static bool permit_answer_overdue(struct permit *p, const struct permit_facts *f)
 {
 	return p->remote.since && permit_hang_due(p, f, p->remote.since);
 }
 
+/* True if confluent was ordered to rest, but still serves nodes and so keeps other members waiting. */
 static bool permit_rest_overdue(struct permit *p, const struct permit_facts *f)
 {
 	if (p->sm.state != PERMIT_RESTING || p->muted || !p->remote.since || f->files_hang)
@@ -351,7 +375,9 @@ int permit_print_kills(struct buf *markdown)
 
 /* ---- transitions ---- */
 
-/* While this member had no lease, keys were handed out and nodes moved without it. Its cache may seem current without them. */
+/* True if the bridge has been sent all that changed while this member had no lease: keys that were handed out, and nodes that
+ * moved. The cache may look current without these, so the view has to include the revision at which the member registered
+ * again. */
 static bool permit_has_caught_up(const struct permit *p, const struct permit_facts *f)
 {
 	return f->now < f->lease_end && !f->stale_since && f->registered &&
@@ -392,7 +418,8 @@ static int permit_next_leased(struct permit *p, const struct permit_facts *f)
 {
 	const int state = p->sm.state;
 
-	/* After a gap between two validities, which an agent that stood still has not seen, nodes may have moved. */
+	/* If the lease of the last decision has ended, the grace begins, even if the lease is valid again by now. The agent may
+	 * have been frozen in between, and its nodes may have moved. */
 	if (f->now >= p->lease_end || permit_due(p, f, f->lease_end))
 		return PERMIT_GRACE;
 	if (!permit_due(p, f, p->rest_end))
@@ -469,7 +496,8 @@ static void permit_grant(struct permit *p, const struct permit_facts *f)
 
 	if (state_is_leased(state))
 		p->lease_end = f->lease_end;
-	/* An agent that starts only arms the guard for this time: it may have the short deadline of an earlier release. */
+	/* A starting agent allows no consoles yet, but already sets their end. That gives the guard a new deadline in place of
+	 * the shorter one that an earlier release may have left. */
 	if (state_is_leased(state) || (state == PERMIT_STARTING && f->lease_end))
 		allow->consoles_until = f->lease_end + f->grace;
 	if (state == PERMIT_HOLDING)
@@ -493,6 +521,7 @@ static void permit_grant(struct permit *p, const struct permit_facts *f)
 	}
 }
 
+/* Returns the time at which the guard kills a confluent that has not closed its consoles, or 0 if none can be open. */
 static usec_t permit_close_by(const struct permit *p, const struct permit_facts *f)
 {
 	const struct allow *allow = &p->allow;
@@ -503,15 +532,19 @@ static usec_t permit_close_by(const struct permit *p, const struct permit_facts 
 		return by;
 	if (!last || f->bridge.closed == allow->serial)
 		return 0;
-	/* Under a valid lease, core/outage.h decides how long the closing may take. */
+	/* While the lease is valid, this deadline keeps moving ahead. core/outage.h then decides when to kill a confluent that
+	 * does not close its consoles. */
 	return state_is_leased(p->sm.state) ? by : last;
 }
 
+/* Returns the time at which the guard kills a confluent that still serves nodes without a lease. Returns 0 if it can do no
+ * harm: it has stopped serving, or it knows of no node that is pending or armed. */
 static usec_t permit_mute_by(const struct permit *p, const struct permit_facts *f)
 {
 	const struct bridge_status *bridge = &f->bridge;
 	const usec_t last = usec_max(p->allow.mute_by, bridge->mute_by);
-	/* Until then every key waited for this member, or none was handed out. */
+	/* Before the time `safe`, no key was handed out without this member: either its lease was valid, so the others waited
+	 * for it, or no member had quorum. */
 	const usec_t safe = usec_max(f->lease_end, f->shared_at);
 	const usec_t by = safe ? safe + permit_mute_time(f->nodes) : 0;
 
@@ -531,15 +564,21 @@ static void permit_set_deadlines(struct permit *p, const struct permit_facts *f)
 
 	allow->close_by = permit_close_by(p, f);
 	allow->mute_by = permit_mute_by(p, f);
-	/* If this agent has stood still, the bridge has cancelled a deadline that must not come back overdue. */
+	/* While this agent was frozen, the bridge may have cancelled the guard's deadline. The same deadline would now be
+	 * overdue, and kill confluent at once, so a changed one is at least REACTION away. */
 	if (allow->close_by && allow_deadline(allow) != before)
 		allow->close_by = usec_max(allow->close_by, f->now + REACTION);
 	if (allow->close_by && f->guard == PERMIT_GUARD_UNARMED && permit_wants_consoles(p, f))
 		permit_due(p, f, f->now + ARM_POLL);
 }
 
-/* Notes since when the bridge has the order not to serve. Without a link it reaches no bridge, and the next may be another.
- * A confluent that still answers may have been found by a node whose arming it lacks, so only its slowness excuses it. */
+/*
+ * Records in p->refused the revision at which the bridge was ordered not to serve nodes, for permit_confirm(). The record is
+ * dropped when the link to the bridge is lost, because the next bridge may not have the order.
+ *
+ * There is no record in the states in which confluent still answers running installers: a node may have found it whose arming
+ * it has missed, so the other members have to wait for it. Resting is the exception, since its purpose is to end these waits.
+ */
 static void permit_note_refusal(struct permit *p, const struct permit_facts *f)
 {
 	const int state = p->sm.state;
@@ -552,7 +591,7 @@ static void permit_note_refusal(struct permit *p, const struct permit_facts *f)
 	}
 }
 
-/* Keeps what the facts of a single moment do not show. */
+/* Updates the fields that depend on earlier facts as well as on the present ones. */
 static void permit_remember(struct permit *p, const struct permit_facts *f)
 {
 	if (confluent_runs(&f->bridge) && !f->bridge.silenced)
@@ -569,7 +608,7 @@ static void permit_remember(struct permit *p, const struct permit_facts *f)
 		p->deployed = f->sent;
 }
 
-/* The next kill is due only if this one has had no effect. */
+/* Restarts all waits, so that another kill is due only if this one has had no effect. */
 static void permit_note_kill(struct permit *p, usec_t now)
 {
 	struct permit_awaited *const all[] = {&p->awaited, &p->remote, &p->reports, &p->impatient};
@@ -586,7 +625,7 @@ static void permit_assert(const struct permit *p, const struct permit_facts *f)
 	const struct allow *allow = &p->allow;
 
 	assert(!state_is_leased(p->sm.state) || f->now < f->lease_end);
-	/* Serving never outlasts the lease, and a confluent that serves has all that is confirmed. */
+	/* Serving never outlasts the lease, and a confluent that serves has applied every revision that this member confirms. */
 	assert(!allow->serving || (p->sm.state == PERMIT_SERVING && allow->until == f->lease_end));
 	assert(!allow->serving || p->confirmed == f->bridge.applied);
 	/* Open consoles are guarded, and the guard leaves the bridge the time to close them. */
@@ -617,7 +656,7 @@ void permit_decide(struct permit *p, const struct permit_facts *f)
 	if (p->allow.consoles != before.consoles || p->allow.serving != before.serving ||
 		p->allow.answering != before.answering)
 		p->allow.serial++;
-	/* A new deadline would cancel the order to kill. */
+	/* In PERMIT_ORPHANED the guard has the order to kill confluent, which a new deadline would cancel. */
 	if (p->sm.state != PERMIT_ORPHANED)
 		permit_set_deadlines(p, f);
 	permit_note_refusal(p, f);
@@ -630,7 +669,7 @@ void permit_decide(struct permit *p, const struct permit_facts *f)
 
 void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg)
 {
-	/* The serial 0 is that of a bridge that confirms nothing. */
+	/* Serials begin at 1, because a bridge that has confirmed no order reports 0. */
 	*p = (struct permit){.allow.serial = 1, .deployed = INT64_MAX};
 	sm_init(&p->sm, &permit_machine, PERMIT_STARTING, now, observe, arg);
 }

@@ -21,8 +21,8 @@
  * The bridge and the guard get these times in advance, so they hold while the agent hangs. The agent itself orders a kill only
  * for a reason in permit_kills.
  *
- * No key of this member's nodes is handed out before it confirms that (barrier/barrier.h). A confluent that serves no nodes counts as
- * having every revision, so one that stays too slow is made to rest.
+ * Other members hand out a node's key only when this member has confirmed that its confluent has it (barrier/barrier.h). A confluent
+ * that serves no nodes needs no keys. So one that stays too slow is made to rest: it stops serving, and nobody waits for it.
  */
 #ifndef FOLLOW_PERMIT_H
 #define FOLLOW_PERMIT_H

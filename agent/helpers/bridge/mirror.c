@@ -1,6 +1,7 @@
 /*
- * Each entry has two states: `wanted`, from the agent, and `given`, which confluent has confirmed. Its view is `wanted` with
- * this member's additions, such as a closed console. An entry whose view may differ from `given` is in exactly one queue.
+ * An entry is a member, group, node or account. It has two states: `wanted`, from the agent, and `given`, which confluent has
+ * confirmed. Its view is `wanted` with this member's overlay, such as a closed console. Calls to confluent turn `given` into the
+ * view. An entry whose view may differ from `given` is in exactly one queue.
  *
  * Why there are several queues. Confluent takes one call at a time, and needs seconds for a change of all nodes, whereas an
  * installer waits one second for its key. And it refuses a node whose group is missing. So the queues are served like this:
@@ -10,9 +11,9 @@
  *     URGENT         likewise
  *     URGENT, NODES, AFTER_NODES, OVERLAY    take turns for the remaining calls
  *
- * Why each entry has a debt. Entries pass each other, so the last call says nothing about the revision that confluent has.
- * That is the lowest `since` of all queued entries. An entry that keeps changing would hold it back for ever, so a change that
- * arrives during its calls goes into a second debt:
+ * Why each queued entry has a debt, which records what confluent still lacks of it. Entries overtake each other, so the last call
+ * says nothing about the revision that confluent has. That revision is the lowest `since` of all debts. An entry that keeps
+ * changing would hold it back for ever, so a change that arrives during the entry's calls goes into a second debt, `later`:
  *
  *                                      owed.since   later.since   confluent has
  *     revision 11 changes n1               10            -             10
@@ -21,8 +22,8 @@
  *     the call is applied                  11            -             11
  *     the next one is applied               -            -             12
  *
- * Tickets work in the same way for those who wait for single entries. The barrier hands out keys on the strength of both
- * numbers, so they may be too low, but never too high.
+ * A member that waits for single entries gets a ticket, a number that is tracked like the revision. Keys are handed out to nodes
+ * when either number is reached, so both may be too low, but never too high.
  */
 #include "config.h"
 #include "bridge/mirror.h"
@@ -49,44 +50,45 @@ enum mirror_queue {
 	QUEUE_URGENT, /* accounts, and nodes that move or are deployed */
 	QUEUE_NODES,
 	QUEUE_AFTER_NODES, /* a group can only go, or become dynamic, when its nodes have left */
-	QUEUE_OVERLAY,	   /* nodes of which only this member's additions change; they may be all */
+	QUEUE_OVERLAY,	   /* nodes of which only the overlay changes, which may be all nodes */
 	QUEUES
 };
 
-/* Why an entry is queued. */
+/* What confluent lacks of a queued entry, and who waits for it. */
 struct debt {
 	enum mirror_queue queue;
-	int64_t since; /* confluent has the entry as of this revision; INT64_MAX: as of the last one */
-	int64_t ticket; /* the first one that waits for it; INT64_MAX: none does */
-	bool switches;	/* consoles or serving */
+	int64_t since; /* the last revision at which confluent's entry was current; INT64_MAX: its data still are */
+	int64_t ticket; /* the oldest ticket that waits for the entry; INT64_MAX: none does */
+	bool switches; /* the change opens or closes a console, or starts or stops serving the node */
 };
 #define DEBT_NONE ((struct debt){QUEUES, INT64_MAX, INT64_MAX, false})
 
-/* Entries are kept as texts, which take a fifth of the memory of trees. */
+/* Entries are kept as printed JSON, which takes a fifth of the memory of parsed trees. */
 struct entry {
 	struct table_link link;
 	enum mirror_area area;
-	char *wanted;  /* from the agent; NULL: it does not exist */
-	char *given;   /* to confluent; NULL: it does not have it */
+	char *wanted;  /* as the agent has sent it; NULL: it does not exist */
+	char *given;   /* as confluent has it; NULL: confluent lacks it */
 	char *sent;    /* what `given` becomes if the call that is under way is applied */
-	bool sent_all; /* that call gives it the rest of its view */
-	bool begun;    /* calls are giving it its view */
-	char *goal;    /* that view, if it has changed since and takes further calls */
-	unsigned listing;
-	struct list queued; /* wanted and given may differ */
-	struct debt owed;   /* while it is queued */
-	struct debt later;  /* while `begun`: the part of it that those calls leave */
+	bool sent_all; /* that call is the last one that the entry needs */
+	bool begun;    /* the first of the calls for its view was sent */
+	char *goal; /* the view that those calls complete, if the entry has changed since they began */
+	unsigned listing;   /* the last listing of its area in which the agent has sent it */
+	struct list queued; /* its place in a queue */
+	struct debt owed;   /* valid while it is queued */
+	struct debt later;  /* while `begun`: the debt that remains after those calls */
 	int64_t after;	    /* in QUEUE_AFTER_NODES: the revision at which it was added */
-	unsigned failures;  /* of calls for this entry alone */
-	unsigned number;    /* of a member; it makes its address */
-	/* nodes */
-	bool own;
-	unsigned referred; /* by so many attributes of this member's nodes */
-	uint64_t
-		requested; /* the call of mirror_borrow() that has named it; 0: the last one has not */
-	bool gained;	   /* its console has to be opened */
-	struct list step;	    /* in `handovers` or `consoles` */
-	usec_t console_at;	    /* end of its handover; 0: there is none */
+	unsigned failures;  /* failed calls that had only this entry */
+	unsigned number;    /* a member's number, from which its address is derived */
+	/* The remaining fields are for nodes only. */
+	bool own; /* this member is its manager */
+	unsigned
+		referred; /* how many attributes of this member's nodes name it, as their PDU, say */
+	/* The number of the latest call of mirror_borrow(), if that call has named the node; otherwise 0. */
+	uint64_t requested;
+	bool gained;	  /* it has come from another manager, and its console is not open yet */
+	struct list step; /* in `handovers` or `consoles` */
+	usec_t console_at; /* when its former manager has had time to close the console; 0: no handover runs */
 	const struct entry *former; /* the member from which it has come; NULL: none */
 	usec_t gained_at;
 	bool reopens; /* its console has to connect again */
@@ -120,7 +122,7 @@ struct mirror {
 	uint64_t calls;
 	unsigned passed;	/* calls in a row that went ahead of the other queues */
 	bool passed_groups;	/* the last call went ahead of QUEUE_BEFORE_NODES */
-	enum mirror_queue turn; /* of those, the one that had the last call */
+	enum mirror_queue turn; /* which of the queues that take turns had the last call */
 	struct {
 		char *path;
 		char *attribute; /* NULL: the probe is about the entry itself */
@@ -130,7 +132,7 @@ struct mirror {
 };
 
 #define MIRROR_CONSOLE "console.method"
-/* After so many failures an entry is left alone until it changes. */
+/* After so many failed calls, an entry is not sent again until it changes. */
 #define FAILURES_MAX 3
 #define mirror_foreach(e, m, area)                                                                 \
 	for ((e) = mirror_each(m, area, NULL); (e); (e) = mirror_each(m, area, e))
@@ -140,7 +142,7 @@ const char *const mirror_areas[MIRROR_AREAS] = {
 
 /* ---- texts ---- */
 
-/* Between an entry's text and its tree; NULL for NULL. */
+/* These two convert between printed and parsed entries. Both return NULL for NULL. */
 static json *entry_parse(const char *text)
 {
 	json *entry;
@@ -232,13 +234,15 @@ static enum mirror_queue entry_queue(const struct entry *e)
 
 static void debt_add(struct debt *sum, const struct entry *e, const struct debt *debt)
 {
-	/* the queue of a group follows from its last change alone */
+	/* Other entries keep their most urgent queue. A group's latest change alone decides whether it has to precede or follow
+	 * the nodes. */
 	sum->queue = e->area == MIRROR_GROUPS ? debt->queue : MIN(sum->queue, debt->queue);
 	sum->since = MIN(sum->since, debt->since);
 	sum->ticket = MIN(sum->ticket, debt->ticket);
 	sum->switches |= debt->switches;
 }
 
+/* Adds to the entry's debt, and moves the entry to the queue that the sum belongs in. */
 static void entry_owe(struct mirror *m, struct entry *e, struct debt debt)
 {
 	enum mirror_queue former;
@@ -251,7 +255,8 @@ static void entry_owe(struct mirror *m, struct entry *e, struct debt debt)
 		e->owed = DEBT_NONE;
 	former = e->owed.queue;
 	debt_add(&e->owed, e, &debt);
-	/* calls that have begun satisfy whoever waits, unless the entry has changed since */
+	/* Calls that have begun will satisfy a member that merely waits. Only a change of the data starts a second debt;
+	 * whoever waits after that change is added to it. */
 	if (e->begun && (debt.since != INT64_MAX || e->later.queue != QUEUES))
 		debt_add(&e->later, e, &debt);
 	if (e->owed.queue == former)
@@ -263,10 +268,11 @@ static void entry_owe(struct mirror *m, struct entry *e, struct debt debt)
 
 static json *mirror_view(const struct mirror *m, const struct entry *e, bool loading);
 
-/* Queues the entry for a comparison. */
+/* Queues an entry whose data have changed. What differs is determined when its turn comes. */
 static void mirror_touch(struct mirror *m, struct entry *e)
 {
-	/* otherwise a value that keeps changing would put off the clearing of another one for ever */
+	/* An entry may need two calls, one that sets attributes and one that clears others. Its view is frozen between them, or
+	 * a value that keeps changing would postpone the clearing for ever. */
 	if (e->begun && !e->sent_all && !e->goal && e->area != MIRROR_GROUPS) {
 		CLEANUP(json_wipep) json *view = mirror_view(m, e, false);
 
@@ -275,28 +281,28 @@ static void mirror_touch(struct mirror *m, struct entry *e)
 	entry_owe(m, e, (struct debt){entry_queue(e), m->revision, INT64_MAX, false});
 }
 
-/* The same for a node whose console is opened or closed, because it has another manager. */
+/* Queues a node whose console has to be opened or closed because its manager has changed. */
 static void mirror_touch_moved(struct mirror *m, struct entry *e)
 {
 	entry_owe(m, e, (struct debt){QUEUE_URGENT, m->revision, INT64_MAX, true});
 }
 
-/* The next call for the entry begins anew, with its present view. */
+/* Forgets the entry's unfinished calls, so that its next call starts from its present view. */
 static void mirror_restart(struct entry *e)
 {
 	e->begun = e->sent_all = false;
 	secret_free(TAKE(e->goal));
 }
 
-/* The same for a node whose data have not changed. */
+/* Queues a node whose overlay has changed, but not its data. */
 static void mirror_touch_overlay(struct mirror *m, struct entry *e)
 {
 	mirror_restart(e);
 	entry_owe(m, e, (struct debt){QUEUE_OVERLAY, INT64_MAX, INT64_MAX, true});
 }
 
-/* Its calls are over. Takes it from its queue, and queues it again if it has changed meanwhile. Frees it if nobody has it any
- * more. */
+/* Takes an entry whose calls are over out of its queue, and queues it again if it has changed meanwhile. Frees the entry if
+ * neither the agent nor confluent has it any more. */
 static void mirror_settle(struct mirror *m, struct entry *e)
 {
 	bool changed = e->begun && e->later.queue != QUEUES;
@@ -308,7 +314,7 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 		return;
 	}
 	e->was_deploying = false;
-	/* a member keeps its number, so that no other one gets its address */
+	/* A member's entry is never freed, so that no other member gets its number, and with it its address. */
 	if (e->wanted || e->given || e->referred || e->requested || e->area == MIRROR_MEMBERS)
 		return;
 	if (e->failures >= FAILURES_MAX)
@@ -332,7 +338,8 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 	mirror_foreach (e, m, MIRROR_NODES) {
 		if (e->own || !only_own)
 			mirror_touch_overlay(m, e);
-		/* These nodes are the first to get a key from another member, or to report there that they are installed. */
+		/* When serving ends, nodes that are being deployed go first. They are the ones that will get a key from another
+		 * member, or report there that they are installed. */
 		if (entry_is_deploying(e) && !only_own && m->service == MIRROR_SERVES)
 			mirror_hurry(m, e->name);
 	}
@@ -345,7 +352,7 @@ static bool node_has_ipmi_console(const json *node)
 	return text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi");
 }
 
-/* True: its console is open only while somebody uses it. */
+/* True if confluent opens the node's console only while somebody uses it. */
 static bool node_opens_on_demand(const json *node)
 {
 	const char *logging = message_text(node, "console.logging/value");
@@ -353,7 +360,7 @@ static bool node_opens_on_demand(const json *node)
 	return text_eq(logging, "none") || text_eq(logging, "interactive");
 }
 
-/* True: so many consoles come from other members that their logins would make the open ones lose lines. */
+/* True if so many consoles come from other members that logging in to all at once would make the open ones lose lines. */
 static bool mirror_is_crowded(const struct mirror *m)
 {
 	const struct entry *e;
@@ -366,7 +373,7 @@ static bool mirror_is_crowded(const struct mirror *m)
 	return !list_empty(&m->pace.waiting);
 }
 
-/* Lets the node's console reconnect in a round. False: it needs none. */
+/* Schedules the node's console to reconnect in one of the rounds of bridge/pace.h. Returns false if it needs no round. */
 static bool mirror_pace(struct mirror *m, struct entry *e)
 {
 	CLEANUP(json_wipep) json *node = entry_parse(m->paced && e->own ? e->wanted : NULL);
@@ -396,7 +403,7 @@ static void mirror_advance_pace(struct mirror *m, usec_t now)
 	list_foreach (e, &m->pace.round, pace.link) {
 		if (e->pace.state == PACE_CLOSED)
 			e->reopens = true;
-		/* One that has just come from another member has no session to close. */
+		/* A console that has just come from another member has no session here whose logout has to be awaited. */
 		if (e->pace.state == PACE_CLOSED && !e->gained)
 			pace_await_logout(&m->pace, now);
 		mirror_touch_overlay(m, e);
@@ -411,7 +418,8 @@ static void view_keep(json *view, const json *given, const char *attribute)
 		json_set(view, attribute, json_clone(json_get(given, attribute)));
 }
 
-/* Leaves a console as it is until its round. All else goes on, and so does the closing of consoles. */
+/* Keeps a console that waits for its round as confluent has it. The node's other attributes are not delayed, and neither is the
+ * closing of a console. */
 static void view_limit_to_pace(const struct entry *e, const json *given, json *view)
 {
 	if (!node_has_ipmi_console(view))
@@ -421,14 +429,15 @@ static void view_limit_to_pace(const struct entry *e, const json *given, json *v
 	if (e->pace.state != PACE_WAITS)
 		return;
 	view_keep(view, given, MIRROR_CONSOLE);
-	/* See view_load_entry(). */
+	/* After a load, setting the manager would reconnect the console, too: see view_load_entry(). */
 	if (json_get(given, DB_MANAGER) && !json_at(given, DB_MANAGER "/value"))
 		view_keep(view, given, DB_MANAGER);
 }
 
 /* ---- what the agent says ---- */
 
-/* Counts the references of an own node to others. step: 1, or -1 for those of its former entry. */
+/* Counts the references from one of this member's nodes to other nodes, such as its PDU. `step` is 1 for the node's new entry,
+ * and -1 for its former one. */
 static void mirror_count_references(struct mirror *m, const json *node, int step)
 {
 	const json *attribute;
@@ -447,7 +456,7 @@ static void mirror_count_references(struct mirror *m, const json *node, int step
 	}
 }
 
-/* Call it while the entry still has its former text. */
+/* Updates a node's flags for its new data in `node`. e->wanted must still hold the former data. */
 static void mirror_note_node(struct mirror *m, struct entry *e, const json *node, usec_t now)
 {
 	bool own = text_eq(message_text(node, DB_MANAGER "/value"), m->member);
@@ -464,7 +473,7 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 		e->gained_at = now;
 		pace_remove(&e->pace);
 		list_del(&e->step);
-		/* The call that creates the node may be under way, and it may get its console much later. */
+		/* The node has moved here if confluent knows it already. That includes one whose creation is still under way. */
 		e->gained = own && (e->given || e->sent);
 		e->console_at = e->gained && mirror_has_console(node) ? now + MIRROR_HANDOVER : 0;
 		if (e->console_at)
@@ -493,7 +502,8 @@ int mirror_put(
 			mirror_note_node(m, e, tree, now);
 		secret_free(e->wanted);
 		e->wanted = xstrdup_null(entry);
-		/* it is tried alone, since it would probably make a call for many fail again */
+		/* A refused entry gets another attempt when it changes. With one failure left on record it is sent alone, and
+		 * can't make a call for many nodes fail. */
 		if (e->failures >= FAILURES_MAX) {
 			assert(m->refused > 0);
 			m->refused--;
@@ -797,7 +807,7 @@ void mirror_free(struct mirror *m)
  * its queue until the two are equal.
  */
 
-/* So many calls in a row may go ahead of the other queues. */
+/* Awaited and urgent entries may take so many calls in a row before the other queues get one. */
 #define PASSES_MAX 3
 
 /* Setting comes before clearing: a member that serves again has the new values before it makes offers. */
@@ -835,6 +845,7 @@ static bool gets_site_role(const json *given, const json *view)
 	return !text_eq(role, message_text(given, "role")) && !account_role_is_built_in(role);
 }
 
+/* Returns the next step that brings confluent's entry closer to the view. */
 static struct change change_of(const struct mirror *m, const struct entry *e)
 {
 	CLEANUP(json_wipep) json *view = e->goal ? entry_parse(e->goal) : mirror_view(m, e, false);
@@ -845,17 +856,20 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 
 	if (e->failures >= FAILURES_MAX || (!view && !given))
 		return (struct change){STEP_NONE};
-	/* before the last attempt, so that a node whose changes confluent refuses is missing and not out of date */
+	/* A node that confluent keeps refusing is deleted there before the last attempt, so that it ends up missing rather than
+	 * out of date. */
 	if (!view || (given && e->area == MIRROR_NODES && e->failures == FAILURES_MAX - 1))
 		return (struct change){.step = STEP_DELETE};
-	/* Confluent may not know a role of the site. It would then keep the former one, and the probe would pass. */
+	/* Confluent may not know a role that the site has defined. It would then keep the account's former role, and the probe
+	 * would not notice. So the account is created again. */
 	if (given && functions[e->area][STEP_CREATE] && gets_site_role(given, view))
 		return (struct change){.step = STEP_DELETE};
 	if (!given && functions[e->area][STEP_CREATE]) {
 		json_set_str(set, "role", message_text(view, "role"));
 		return (struct change){STEP_CREATE, json_clone(set), json_clone(set)};
 	}
-	/* Confluent connects again whenever the method is set, also to the same value. */
+	/* To reconnect a console, the method is treated as missing: confluent reconnects whenever it is set, even to the same
+	 * value. */
 	if (e->reopens && e->pace.state != PACE_WAITS && given && mirror_has_console(view))
 		json_remove(given, MIRROR_CONSOLE);
 	view_limit_to_pace(e, given, view);
@@ -872,7 +886,8 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 
 		json_foreach (at, clear)
 			json_set(view, json_text(at), json_clone(json_get(given, json_text(at))));
-		/* A borrowed node must not get its console back while it is still this member's. */
+		/* A borrowed node is being returned. Its manager would be cleared only by the next call, so this call empties
+		 * it: otherwise confluent would open the node's console in between. */
 		if (loses_manager && mirror_has_console(set)) {
 			json_set_str(view_replace(set, DB_MANAGER), "value", "");
 			json_set_str(view_replace(view, DB_MANAGER), "value", "");
@@ -881,7 +896,7 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 	}
 	if (!json_first(clear))
 		return (struct change){STEP_NONE};
-	/* a user loses an attribute by being created again */
+	/* Confluent has no call that clears an attribute of an account, so the account is deleted and created again. */
 	return functions[e->area][STEP_CLEAR]
 		       ? (struct change){STEP_CLEAR, TAKE(clear), TAKE(view), true}
 		       : (struct change){.step = STEP_DELETE};
@@ -893,10 +908,12 @@ static void probe_set(struct mirror *m, const struct entry *e, struct change *c)
 {
 	bool attributes = e->area == MIRROR_NODES || e->area == MIRROR_GROUPS;
 
-	/* an imported account may have a name that no path can have */
+	/* Confluent's socket has no path for members, or for an imported account with a slash in its name. These go without a
+	 * probe. */
 	if (e->area == MIRROR_MEMBERS || strchr(e->name, '/'))
 		return;
-	/* Confluent ignores the noderange before /nodes/, and keeps paths with /health/ out of its audit log. */
+	/* The prefix /noderange/health keeps probes of nodes out of confluent's audit log, which skips paths with /health/.
+	 * Confluent ignores a noderange before /nodes/. */
 	m->probe.path = xasprintf("%s/%s/%s%s", e->area == MIRROR_NODES ? "/noderange/health" : "",
 		mirror_areas[e->area], e->name, attributes ? "/attributes/current" : "");
 	m->probe.present = c->step != STEP_DELETE && c->step != STEP_CLEAR;
@@ -932,7 +949,7 @@ bool mirror_probe_passes(const struct mirror *m, bool found, const json *frames)
 
 static void call_add(struct mirror *m, struct entry *e, struct change *c, json *subjects)
 {
-	/* The entry keeps its debt until the call is applied. */
+	/* An entry stays in its queue until its call is applied, and is in one call at a time. */
 	assert(list_linked(&e->queued) && !e->sent);
 	assert(m->n_batch < MIRROR_ROSTER_CALL_MAX);
 	e->sent = entry_print(c->after);
@@ -948,9 +965,10 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 		json_add_str(subjects, e->name);
 }
 
-/* Returns how large a call may be that includes this node. After each call that creates or deletes nodes, confluent indexes all
- * its nodes again, so calls of a fixed size take quadratic time. With an eighth of the site, a call takes about as long as that
- * indexing. But no key can pass a call, so calls stay short while nodes are deployed. */
+/* Returns how many nodes a call may have if it includes this one. After each call that creates or deletes nodes, confluent
+ * indexes all its nodes again, so calls of a fixed size would take quadratic time. A call for an eighth of the site takes about
+ * as long as that indexing. While nodes are armed, calls stay small, because a node's key has to wait for the call that is
+ * under way. */
 static size_t call_limit(const struct mirror *m, const struct entry *e)
 {
 	size_t limit = MIRROR_CALL_MAX;
@@ -960,7 +978,7 @@ static size_t call_limit(const struct mirror *m, const struct entry *e)
 	return MIN(limit, m->batch_max);
 }
 
-/* Adds the nodes behind the first one that need the same step. */
+/* Fills the call with further nodes from the same queue that need the same step. */
 static void call_add_more(struct mirror *m, const struct change *first, json *subjects)
 {
 	struct entry *e, *next;
@@ -992,7 +1010,8 @@ static void call_for_object(struct mirror *m, struct entry *e, struct change *c,
 	call_add(m, e, c, subjects);
 	if (e->area == MIRROR_NODES && e->failures == 0)
 		call_add_more(m, c, subjects);
-	/* leave to create nodes makes confluent parse each name, which takes longer than all the rest */
+	/* With the flag that allows new nodes, confluent parses each name as a noderange, which is slow. So the flag is set
+	 * only if the call needs it. */
 	for (size_t i = 0; i < m->n_batch; i++)
 		create |= !m->batch[i]->given || text_eq(m->batch[i]->given, "{}");
 	if (c->step != STEP_DELETE)
@@ -1036,7 +1055,8 @@ static json *call_new(struct mirror *m, struct entry *e, struct change *c)
 	return call;
 }
 
-/* True: confluent has all changes of nodes that came with this change of a group, or before it. */
+/* True if confluent has every change of nodes up to the revision of this group's change. The group's former nodes have then
+ * left it, so it can be deleted or become dynamic. */
 static bool nodes_have_left(const struct mirror *m, const struct entry *group)
 {
 	for (int q = QUEUE_AWAITED; q <= QUEUE_NODES; q++) {
@@ -1065,7 +1085,7 @@ static json *call_from(struct mirror *m, enum mirror_queue queue)
 	return NULL;
 }
 
-/* Returns a group of the node that confluent has to get first, or NULL. text: of the node, or NULL. */
+/* Returns a group of the node that confluent has to get before the node, or NULL. `text` is the node's entry, and may be NULL. */
 static struct entry *missing_group(const struct mirror *m, const char *text)
 {
 	CLEANUP(json_wipep) json *node = entry_parse(text);
@@ -1081,7 +1101,8 @@ static struct entry *missing_group(const struct mirror *m, const char *text)
 	return NULL;
 }
 
-/* Awaited entries pass new groups in every other call, but not their own groups, which go first, nor members. */
+/* Returns the next call while members or groups are queued before the nodes. Every other call goes to awaited entries, unless
+ * members are queued, or a group that an awaited node needs. Such a group moves to the front. */
 static json *call_before_nodes(struct mirror *m)
 {
 	struct list *queue = &m->queues[QUEUE_BEFORE_NODES];
@@ -1149,7 +1170,7 @@ static void call_applied(struct mirror *m, struct entry *e)
 	e->given = TAKE(e->sent);
 	if (e->given && e->failures < FAILURES_MAX)
 		e->failures = 0;
-	/* comparing it once more would double the cost of a failover */
+	/* After its last call the entry is settled without another comparison, which would double the cost of a failover. */
 	if (e->sent_all)
 		mirror_settle(m, e);
 	if (!mirror_has_console(node) || node_opens_on_demand(node) ||
@@ -1165,7 +1186,8 @@ static void call_failed(struct mirror *m, struct entry *e)
 	if (m->n_batch == 1)
 		e->failures++;
 	if (e->failures == FAILURES_MAX && e->begun && e->later.queue != QUEUES) {
-		/* what was refused is out of date; the next attempt waits for its turn */
+		/* The entry has changed since the refused calls began. Its new data get another attempt, at the end of the
+		 * queue. */
 		e->failures = 1;
 		mirror_settle(m, e);
 		return;
@@ -1190,12 +1212,12 @@ void mirror_done(struct mirror *m, bool applied)
 
 /* ---- views ---- */
 
-/*
- * What confluent is to have of an entry, and the database for a load.
- */
+/* These functions compute an entry's view. They also build a load: the whole database, which confluent gets in one message when
+ * it joins the bridge. */
 
-/* Confluent names its attributes only when it has a leader, and refuses a whole load for one that it does not know. So a load
- * has only those of 3.9, the oldest version that can follow. These later ones follow by calls if confluent names them. */
+/* Confluent refuses a whole load for one attribute that it does not know, and can be asked for its attributes only after the
+ * load. So a load has only those of 3.9, the oldest version that can follow. The newer ones listed here are sent by calls, if
+ * confluent knows them. */
 static const char *const recent_attributes[] = {"deployment.client_ip", "deployment.lock",
 	"deployment.state_last_updated", "deployment.storage",
 	"hardwaremanagement.manager_tls_name", "id.index", "net.extra_settings", "net.mtu",
@@ -1208,7 +1230,7 @@ static bool view_takes(const struct mirror *m, const char *attribute, bool loadi
 
 	if (text_eq(attribute, "groups") || text_starts(attribute, "custom."))
 		return !text_eq(attribute, MIRROR_MARK);
-	/* net.eth0.switch is net.switch */
+	/* Confluent lists net.eth0.switch under its general name, net.switch. */
 	if (text_starts(attribute, "net.") || text_starts(attribute, "power.")) {
 		snprintf(plain, sizeof(plain), "%.*s%s", (int)(first - attribute), attribute, last);
 		attribute = plain;
@@ -1230,7 +1252,8 @@ char *mirror_stored_name(const struct mirror *m, const char *attribute)
 		"custom.%s%s", text_starts(attribute, "secret.") ? "nodesecret." : "", attribute);
 }
 
-/* Reverses mirror_stored_name(): adds the item under confluent's name. False: it has no other name. */
+/* Reverses mirror_stored_name(): adds the attribute to the node under confluent's name for it. Returns false if that is the
+ * stored name. */
 static bool view_add_original(const struct mirror *m, json *node, const json *item)
 {
 	const char *name = text_after(json_name(item), "custom.nodesecret.");
@@ -1242,7 +1265,7 @@ static bool view_add_original(const struct mirror *m, json *node, const json *it
 	stored = name ? mirror_stored_name(m, name) : NULL;
 	if (!text_eq(stored, json_name(item)))
 		return false;
-	/* confluent refuses a string for a boolean attribute */
+	/* Confluent refuses a string for a boolean attribute. */
 	if (!text_starts(name, "secret.") && (text_eq(value, "True") || text_eq(value, "False")))
 		json_set_bool(view_replace(node, name), "value", attribute_truth(value));
 	else
@@ -1250,8 +1273,9 @@ static bool view_add_original(const struct mirror *m, json *node, const json *it
 	return true;
 }
 
-/* True: old data can't strand the node. One that is armed later boots again, and does not find a member that answers no
- * search. One that is always armed may get a 401 for a newer key, but then gets another key, whereas a 500 would end it. */
+/* True if a member whose data may be old can go on answering this node, because it has a key and can't lose it to a 401. If the
+ * node is armed later, it boots again, and does not find this member, which answers no search. A node that is always armed may
+ * get a 401 for a newer key, but then fetches another; a 500 would end its installer. */
 static bool node_keeps_its_key(const json *node)
 {
 	if (!json_get(node, APIKEY_HASH) || node_has(node, APIKEY_TOKEN))
@@ -1265,6 +1289,7 @@ const char *mirror_foreign_candidates(const char *node, const char *member)
 	return text_eq(node, member) ? MIRROR_LEADER : node;
 }
 
+/* Changes a node's view so that confluent serves it only as far as `service` allows. */
 static void view_limit_service(
 	const struct mirror *m, const struct entry *e, json *node, enum mirror_service service)
 {
@@ -1272,12 +1297,14 @@ static void view_limit_service(
 		return;
 	json_set_str(view_replace(node, DB_CANDIDATES), "value",
 		mirror_foreign_candidates(e->name, m->member));
-	/* the check of a key fails with an exception if the hash is no text */
+	/* A hash that is no string makes confluent's check of the key raise an exception. The node then gets a 500 and keeps
+	 * its key, whereas a 401 would make it discard the key. */
 	if (service == MIRROR_MUTE || !node_keeps_its_key(node))
 		json_set_bool(view_replace(node, APIKEY_HASH), "hashvalue", true);
 }
 
-/* cli/backup/restore_view.c has to recognize each placeholder that is set here. */
+/* Returns a node's view. cli/backup/restore_view.c has to recognize each placeholder that is set here, because dumps of
+ * confluent contain them. */
 static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
 {
 	const struct entry *member = mirror_find(m, MIRROR_MEMBERS, e->name);
@@ -1300,10 +1327,12 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 			(!loading && view_add_original(m, node, at)))
 			json_remove(node, json_name(at));
 	}
-	/* a follower fails every request that involves a node without a manager, such as the PDU of an own node */
+	/* A following confluent fails every request that involves a node without a manager, such as the PDU of one of its
+	 * nodes. So it is told that this member manages such a node. */
 	if (borrowed || (unmanaged && loading))
 		json_set_str(view_replace(node, DB_MANAGER), "value", borrowed ? m->member : "");
-	/* A load has the empty method, because confluent would write a stack trace for each MIRROR_CLOSED. */
+	/* A console is closed by a method that does not exist. In a load it is the empty one, because confluent would log a
+	 * stack trace for each MIRROR_CLOSED. */
 	if (mirror_has_console(node) && (!console || borrowed))
 		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
 			e->own && !loading ? MIRROR_CLOSED : "");
@@ -1323,7 +1352,7 @@ static json *view_member(const struct mirror *m, const struct entry *e)
 	return member;
 }
 
-/* What confluent is to have now; NULL: nothing. The caller wipes it. */
+/* Returns the entry's view, or NULL if confluent is not to have the entry. The caller wipes it. */
 static json *mirror_view(const struct mirror *m, const struct entry *e, bool loading)
 {
 	if (e->area == MIRROR_NODES)
@@ -1363,12 +1392,13 @@ json *mirror_members(const struct mirror *m)
 	return members;
 }
 
-/* Sets what the entry has been given, and adds it to the database. */
+/* Adds the entry to `area` of a load, records that as given, and queues what the load leaves out. */
 static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool empty)
 {
 	bool needed = e->area == MIRROR_MEMBERS ||
 		      (e->area == MIRROR_GROUPS && text_eq(e->name, DB_EVERYTHING));
-	/* a load drops attributes of users, and fails for a name that is no noderange */
+	/* Accounts are sent by calls, because a load drops their attributes, and fails for a name that is not a valid
+	 * noderange. */
 	bool account = e->area == MIRROR_USERS || e->area == MIRROR_USERGROUPS;
 	CLEANUP(json_wipep)
 	json *view = account || (empty && !needed) ? NULL : mirror_view(m, e, true);
@@ -1376,10 +1406,12 @@ static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool 
 
 	if (view && area)
 		json_set(area, e->name, json_clone(view));
-	/* A load tells open consoles nothing. A call that sets the manager once more makes them look at their node. */
+	/* Consoles that are open do not notice a load. The manager is therefore recorded as not given: the call that sets it
+	 * again makes them read their node. */
 	if (view && e->area == MIRROR_NODES)
 		view_replace(view, DB_MANAGER);
-	/* Nor does it end the console of a node that is gone: that one counts as given, to be deleted by a call. */
+	/* A load does not end the console of a node that is gone, either. Such a node is recorded as given, so that a call
+	 * deletes it. */
 	gone = e->area == MIRROR_NODES && e->given && !e->wanted && !view;
 	secret_free(e->given);
 	e->given = gone ? xstrdup("{}") : entry_print(view);
