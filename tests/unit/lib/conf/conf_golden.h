@@ -1,7 +1,7 @@
 /*
- * For golden pairs: NN-name.conf is a configuration, and NN-name.ok has its problems or, if there are none, what
- * conf_dump() prints. The committed files have the default folders, so the folders that configure was given are
- * replaced by these.
+ * For golden pairs: NN-name.conf is a configuration, and NN-name.ok has its problems or, if there are none, the options that
+ * it sets. Only 01-empty.ok lists the defaults, so a new option changes no other file. The committed files have the default
+ * folders, so the folders that configure was given are replaced by these.
  */
 #ifndef TESTS_UNIT_CONF_CONF_GOLDEN_H
 #define TESTS_UNIT_CONF_CONF_GOLDEN_H
@@ -70,7 +70,28 @@ static inline char *golden_read(const char *path, size_t *ret_len)
 	return b.data ? buf_take(&b) : xstrdup("");
 }
 
-/* Returns the problems or the dump of the configuration at path, new. */
+/* Prints each option that was given, or that differs from its default although it was not. If there is none, prints all. */
+static inline void golden_print_values(const struct conf *conf, FILE *out)
+{
+	CLEANUP(conf_freep) struct conf *defaults = conf_new();
+	bool any = false;
+
+	for (size_t i = 0; i < CONF_OPTIONS; i++) {
+		const struct conf_option *o = &conf_options[i];
+		CLEANUP(freep) char *value = option_format(conf, o);
+		CLEANUP(freep) char *usual = option_format(defaults, o);
+		bool given = conf_given(conf, option_id(o));
+
+		if (!given && text_eq(value, usual))
+			continue;
+		fprintf(out, "%s%s.%s = %s\n", given ? "" : "#", o->section, o->name, value);
+		any = true;
+	}
+	if (!any)
+		conf_dump(conf, out);
+}
+
+/* Returns the problems or the values of the configuration at path. The caller frees them. */
 static inline char *golden_outcome(const char *path)
 {
 	const char *slash = strrchr(path, '/');
@@ -86,7 +107,7 @@ static inline char *golden_outcome(const char *path)
 	if (conf_parse_string(&conf, text, len, slash ? slash + 1 : path, &problems) < 0)
 		conf_problems_print(&problems, out);
 	else
-		conf_dump(conf, out);
+		golden_print_values(conf, out);
 	fclose(out);
 	conf_free(conf);
 	free(text);

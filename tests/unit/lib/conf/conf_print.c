@@ -1,6 +1,6 @@
 /*
  * conf_print help|mdoc|sample prints what conf/ makes from the table of options, for "make regen-conf". conf_print
- * FILE prints the problems or the dump of a configuration, for new golden pairs.
+ * FILE prints the problems or the values of a configuration, for new golden pairs.
  */
 #include "config.h"
 
