@@ -18,9 +18,9 @@ from typing import Iterator, NamedTuple
 from clients import Failure, Node, expect_ok, https
 from comparison import GIVE_UP, Attempt
 from following import BMCS, Server, ask, power_works, run, start_bmcs
-from harness import wire
 from harness.confluent import at_debug_socket
 from harness.installer_kinds import ENTERPRISE_LINUX, IMAGE, KINDS
+from harness.paths import E2E
 from harness.serial import Serial
 from harness.wait import Timeout, wait_until
 from installing import GATEWAY, having
@@ -87,7 +87,8 @@ class BusySite(RackSite):
 
     def restore(self) -> None:
         super().restore()
-        wait_until(lambda: power_works(self.head.socket, CONSOLES), RECOVERY, "power commands to work", every=1)
+        wait_until(lambda: power_works(self.head.socket, CONSOLES),
+                   "power commands to work", deadline=RECOVERY, every=1)
         self.wait_for_consoles(time.monotonic(), RECOVERY)
 
     def logged(self, node: str) -> list[float]:
@@ -97,8 +98,8 @@ class BusySite(RackSite):
         return sorted(float(text) for path in paths for text in re.findall(rb"<(\d+\.\d\d)>", path.read_bytes()))
 
     def wait_for_consoles(self, moment: float, timeout: float) -> None:
-        wait_until(lambda: all(max(self.logged(node), default=0) > moment for node in CONSOLES), timeout,
-                   "all consoles to be logged", every=0.5)
+        wait_until(lambda: all(max(self.logged(node), default=0) > moment for node in CONSOLES),
+                   "all consoles to be logged", deadline=timeout, every=0.5)
 
 
 class Activity:
@@ -254,16 +255,17 @@ class Power(Command):
     """Sends the request of `nodepower NODE on`. The tool itself needs half a second of processor time to start."""
 
     PROGRAM = """
-import json, os, pwd, runpy, sys
-wire, user, path, node = sys.argv[1:]
-Session = runpy.run_path(wire)["Session"]
+import json, os, pwd, sys
+tests, user, path, node = sys.argv[1:]
+sys.path.insert(0, tests)
+from harness.wire import Session
 os.setuid(pwd.getpwnam(user).pw_uid)
 print(json.dumps(Session(path, None).ask("update", f"/noderange/{node}/power/state", {"state": "on"})[-1]))
 """
 
     def work(self, node: Node) -> None:
         target = CONSOLES[self.nodes.index(node) % len(CONSOLES)]
-        argv = [sys.executable, "-IS", "-c", self.PROGRAM, wire.__file__, OPERATOR, self.server.socket, target]
+        argv = [sys.executable, "-IS", "-c", self.PROGRAM, str(E2E), OPERATOR, self.server.socket, target]
         try:
             done = subprocess.run(argv, capture_output=True, text=True, timeout=node.time_left(), check=True)
         except subprocess.TimeoutExpired as error:
@@ -351,7 +353,7 @@ class Firmware(Activity):
         server.start("nodefirmware", "env", f"CONFLUENT_HOST={server.socket}", sys.executable,
                      "/opt/confluent/bin/nodefirmware", UPDATED, "update", image)
         self.command = server.processes["nodefirmware"]
-        wait_until(lambda: self.bmc.received, RECOVERY, "the upload to begin")
+        wait_until(lambda: self.bmc.received, "the upload to begin", deadline=RECOVERY)
 
     def result(self) -> Cell:
         self.bmc.seconds = 0
@@ -359,7 +361,7 @@ class Firmware(Activity):
             self.command.wait(GIVE_UP)
         self.command.kill()
         try:
-            wait_until(lambda: self.bmc.received == 1, 3, "the rest of the image")
+            wait_until(lambda: self.bmc.received == 1, "the rest of the image", deadline=3)
         except Timeout:
             return Cell(1, {"the upload is broken off": 1})
         return Cell(1, {"the image arrives, but the command fails": 1} if self.command.wait() else {})

@@ -87,12 +87,13 @@ class Run:
         self.command(second, "collective drain mgt3")
         self.command(first, "collective rekey")
         self.step("until the key is changed", lambda: wait_until(
-            lambda: first.ask("rekey", query=True).get("stage") == "idle", TIMEOUT, "the new key", every=1) and None)
+            lambda: first.ask("rekey", query=True).get("stage") == "idle", "the new key",
+            deadline=TIMEOUT, every=1) and None)
 
     def shrink(self):
         first, second, third = self.servers
         third.term()
-        wait_until(lambda: "mgt3" in first.raw_show()["offline"], 120, "the lease of mgt3 to end")
+        wait_until(lambda: "mgt3" in first.raw_show()["offline"], "the lease of mgt3 to end")
         self.command(first, "collective delete mgt3")
         self.command(first, "noderename everything new{n1}", self.nodes)
         self.command(first, "nodegroupremove batch")

@@ -85,7 +85,8 @@ def longest_stall(members: Sequence[Server]) -> tuple[int, int]:
 
 def stop(member: Server, keep_cache: bool = True) -> None:
     """Stops the agent when its cache is on disk. Its etcd keeps running."""
-    wait_until(lambda: database(member)["copy"] == "current", TIMEOUT, f"the cache of {member.title} to be on disk")
+    wait_until(lambda: database(member)["copy"] == "current",
+               f"the cache of {member.title} to be on disk", deadline=TIMEOUT)
     member.term()
     if not keep_cache:
         shutil.rmtree(member.state_dir)
@@ -101,5 +102,5 @@ def start(member: Server, other: Server) -> float:
         return facts.get("age") == 0 and int(facts["revision"]) >= revision
     began = time.perf_counter()
     member.start(wait=False)
-    wait_until(current, TIMEOUT, f"{member.title} to be current", every=0.005)
+    wait_until(current, f"{member.title} to be current", deadline=TIMEOUT, every=0.005)
     return time.perf_counter() - began

@@ -29,7 +29,8 @@ def measure(site: Site, clients: int) -> None:
         return [f"{resident_mib(agent.process.pid):.0f} MiB" for agent in site.agents]
 
     command(asked, f"nodedefine c1-c{clients} collective.manager={manager.title}")
-    wait_until(lambda: all(f"c{clients}" in server.state()["nodes"] for server in site.servers), TIMEOUT, "confluent")
+    wait_until(lambda: all(f"c{clients}" in server.state()["nodes"] for server in site.servers),
+               "confluent", deadline=TIMEOUT)
     header(f"{clients:,} clients", "until all are answered", "failed", "status", "their agent", "the manager's")
     row("before", "", "", "", *memory())
     for title, request in REQUESTS.items():
@@ -40,7 +41,7 @@ def measure(site: Site, clients: int) -> None:
             failed = sum(map(has_failed, sessions))
             took = time.monotonic() - began
             row(title, duration(took), str(failed), duration(command(asked, "collective status")[0]), *memory())
-        wait_until(lambda: asked.on_nodes("nodelist", "c1").rc == 0, TIMEOUT, "the connections to end")
+        wait_until(lambda: asked.on_nodes("nodelist", "c1").rc == 0, "the connections to end", deadline=TIMEOUT)
 
 
 def main() -> None:

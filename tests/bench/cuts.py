@@ -26,13 +26,13 @@ def measure_cuts(lengths: list[int]) -> None:
         members = site.grown()
         members[0].run("nodedefine n1")
         for seconds in lengths:
-            site.settled(members, TIMEOUT)
+            site.settled(members)
             site.wire.isolate(*(member.host for member in members))
             time.sleep(seconds)
             site.wire.heal()
             began = time.monotonic()
             for member in members:
-                wait_until(lambda member=member: writes(member), TIMEOUT, "a write", every=0.1)
+                wait_until(lambda member=member: writes(member), "a write", deadline=TIMEOUT, every=0.1)
             row(f"after a cut of {seconds} s, until each member has written", duration(time.monotonic() - began), "5 s")
 
 
@@ -55,9 +55,10 @@ def measure_snapshot(mebibytes: int, megabits: int) -> None:
         subprocess.run([*first.host.enter, *limit.split()], check=True)
         began = time.monotonic()
         learner = site.add(first, "mgt2")
-        wait_until(lambda: int(learner.etcd.status()["header"]["revision"]) > ENTRIES, TIMEOUT, "the data", every=0.5)
+        wait_until(lambda: int(learner.etcd.status()["header"]["revision"]) > ENTRIES,
+                   "the data", deadline=TIMEOUT, every=0.5)
         took = time.monotonic() - began
-        wait_until(lambda: transfers(first, "success"), 30, "etcd to count the snapshot")
+        wait_until(lambda: transfers(first, "success"), "etcd to count the snapshot")
         row(f"a snapshot of {size} MiB reaches a learner at {megabits} Mbit/s",
             f"{duration(took)}; {transfers(first, 'failures')} transfers failed", "none fails")
 

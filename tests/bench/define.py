@@ -55,8 +55,8 @@ def spent(pids: List[int]) -> float:
 
 def arrived(members: List[Server], node: str) -> None:
     for member in members:
-        wait_until(lambda m=member: following.ask(m.socket, "retrieve", f"/noderange/{node}/nodes/"), TIMEOUT,
-                   f"{member.title} to have {node}", every=0.005)
+        wait_until(lambda m=member: following.ask(m.socket, "retrieve", f"/noderange/{node}/nodes/"),
+                   f"{member.title} to have {node}", deadline=TIMEOUT, every=0.005)
 
 
 def transactions(letter: str, nodes: int, first_index: int) -> List[bytes]:
@@ -184,7 +184,7 @@ def main() -> None:
         first = members[0]
         offline = offline_members(site, first, 6)
         command(first, "nodedefine one")
-        wait_until(lambda: set(offline) <= set(first.raw_show()["offline"]), TIMEOUT, "the leases to end")
+        wait_until(lambda: set(offline) <= set(first.raw_show()["offline"]), "the leases to end", deadline=TIMEOUT)
         took = singles(first, offline)
         results = many(members, args.nodes, args.rounds)
     finally:

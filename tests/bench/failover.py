@@ -114,7 +114,7 @@ class Failover:
                 leader.client().call("/v3/maintenance/transfer-leadership",
                                      {"targetID": server.etcd.status()["header"]["member_id"]})
             return leader is server
-        wait_until(leads, 30, f"{server.title} to have etcd's leader")
+        wait_until(leads, f"{server.title} to have etcd's leader")
 
     def await_renewal(self, victim: Server, other: Server) -> None:
         """etcd names the time that a lease has left in whole seconds."""
@@ -127,10 +127,10 @@ class Failover:
             left = int(client.call("/v3/lease/timetolive", lease).get("TTL", 0))
             lowest = min(lowest, left)
             return left > lowest
-        wait_until(renewed, 30, f"{victim.title} to renew its lease", every=0.005)
+        wait_until(renewed, f"{victim.title} to renew its lease", every=0.005)
 
     def one(self, case: Case) -> Times:
-        leader = self.site.settled(self.members, 30)
+        leader = self.site.settled(self.members)
         victim = leader if case.leads else next(m for m in self.members if m is not leader)
         other = next(m for m in self.members if m is not victim)
         other.run(f"nodeattrib n1-n{self.nodes} collective.manager={victim.title}")
@@ -144,9 +144,9 @@ class Failover:
         for process in processes:
             process.signal(signal.SIGKILL)
         victim.power_off()
-        wait_until(lambda: victim.title in watch.gone, 60, "the lease to end", every=0.02)
+        wait_until(lambda: victim.title in watch.gone, "the lease to end", every=0.02)
         before = [one.cpu_seconds() for one in others]
-        wait_until(lambda: watch.moved(victim.title) >= self.nodes, 60, "all nodes to have another manager", every=0.05)
+        wait_until(lambda: watch.moved(victim.title) >= self.nodes, "all nodes to have another manager", every=0.05)
         cpu = collections.Counter()
         for one, used in zip(others, before):
             cpu[one.kind] += one.cpu_seconds() - used

@@ -236,10 +236,10 @@ def form(servers):
     first = servers[0]
     for server in servers:
         server.power_on()
-        wait_until(lambda s=server: Session(s.socket).close() or True, 60, f"{server.name} to answer", every=0.2)
+        wait_until(lambda s=server: Session(s.socket).close() or True, f"{server.name} to answer", every=0.2)
         if server is not first:
-            wait_until(lambda s=server: s.join(first), 60, f"{server.name} to join", every=2)
-            wait_until(lambda s=server: s.name in first.collective("show").split("Offline")[0], 60,
+            wait_until(lambda s=server: s.join(first), f"{server.name} to join", every=2)
+            wait_until(lambda s=server: s.name in first.collective("show").split("Offline")[0],
                        f"{server.name} to be active", every=1)
             time.sleep(5)  # for etcd, and for confluent's load
     # confluent takes only nodes as candidates
@@ -258,7 +258,8 @@ class Client(threading.Thread):
     def run(self):
         while not self.ended.wait(0.05):
             began = time.monotonic()
-            wait_until(lambda: power_works(self.path, [self.node]), TIMEOUT, f"the power of {self.node}", every=0.05)
+            wait_until(lambda: power_works(self.path, [self.node]),
+                       f"the power of {self.node}", deadline=TIMEOUT, every=0.05)
             self.longest = max(self.longest, time.monotonic() - began)
 
     def end(self):
@@ -300,7 +301,7 @@ class Site:
             before = sum(server.spent() for server in self.servers)
             time.sleep(3)
             return sum(server.spent() for server in self.servers) - before < 3 * self.IDLE
-        wait_until(settled, TIMEOUT, "the site to settle", every=1)
+        wait_until(settled, "the site to settle", deadline=TIMEOUT, every=1)
 
     def restart(self, restarted, asked):
         """The longest wait of a request in 8 s without a restart; the same after one, and on until all members are
@@ -309,8 +310,8 @@ class Site:
             client = Client(asked.confluent, self.samples[asked.name][0])
             action()
             time.sleep(8)
-            wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]), TIMEOUT,
-                       f"{asked.name} to reach all members", every=1)
+            wait_until(lambda: power_works(asked.confluent, [nodes[0] for nodes in self.samples.values()]),
+                       f"{asked.name} to reach all members", deadline=TIMEOUT, every=1)
             return client.end()
         waits = watch(lambda: None), watch(restarted.restart)
         self.settle()
@@ -324,9 +325,12 @@ class Site:
         try:
             # asking for all nodes costs confluent as much as moving them, so it does not come before the last one moves
             last = self.samples[lost.name][-1]
-            wait_until(lambda: all(other.manager(last) != lost.name for other in others), TIMEOUT, last, every=0.05)
-            wait_until(lambda: not any(other.count(lost.name) for other in others), TIMEOUT, "the move", every=0.2)
-            wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]), TIMEOUT, "power", every=0.1)
+            wait_until(lambda: all(other.manager(last) != lost.name for other in others),
+                       last, deadline=TIMEOUT, every=0.05)
+            wait_until(lambda: not any(other.count(lost.name) for other in others),
+                       "the move", deadline=TIMEOUT, every=0.2)
+            wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]),
+                       "power", deadline=TIMEOUT, every=0.1)
         except Timeout as error:
             print(error, file=sys.stderr)
             return math.inf
@@ -335,7 +339,8 @@ class Site:
     def bring_back(self, lost):
         low, high = self.shares[lost.name]
         lost.power_on()
-        wait_until(lambda: power_works(lost.confluent, self.samples[lost.name]), TIMEOUT, "its return", every=1)
+        wait_until(lambda: power_works(lost.confluent, self.samples[lost.name]),
+                   "its return", deadline=TIMEOUT, every=1)
         ask(lost.socket, "update", f"/noderange/n{low}-n{high}/attributes/current", {"collective.manager": lost.name})
         self.settle()
 

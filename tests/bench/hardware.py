@@ -39,9 +39,9 @@ class Site:
         """Each program has been given its nodes, and each member reaches all programs."""
         for title, program in self.world.hardware.items():
             count = list(self.managers.values()).count(title)
-            wait_until(lambda p=program, n=count: self.has_nodes(p, n), 60, f"the program of {title} to have its nodes")
+            wait_until(lambda p=program, n=count: self.has_nodes(p, n), f"the program of {title} to have its nodes")
         for member in self.members:
-            wait_until(lambda m=member: self.complete(m.request("retrieve", self.all_nodes())), 60,
+            wait_until(lambda m=member: self.complete(m.request("retrieve", self.all_nodes())),
                        f"{member.title} to reach all programs")
 
     @staticmethod
@@ -119,7 +119,7 @@ class Site:
             if spent - seen["spent"] > 0.001:
                 seen.update(time=time.monotonic(), spent=spent)
             return time.monotonic() - seen["time"] > 1
-        wait_until(still, 120, "the slow client's answers to stop", every=0.2)
+        wait_until(still, "the slow client's answers to stop", every=0.2)
         return session
 
 

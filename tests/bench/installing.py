@@ -389,8 +389,8 @@ class Site:
     def arm(self, profile):
         self.update({"deployment.apiarmed": "once", "deployment.pendingprofile": profile}, 250)
         for server in self.servers:
-            wait_until(lambda s=server: len(having(s, "pendingprofile", profile)) == self.nodes, TIMEOUT,
-                       f"{server.name} to have the armed nodes", every=0.5)
+            wait_until(lambda s=server: len(having(s, "pendingprofile", profile)) == self.nodes,
+                       f"{server.name} to have the armed nodes", deadline=TIMEOUT, every=0.5)
         self.wait_until_idle()
 
     def processor_times(self):
@@ -407,7 +407,7 @@ class Site:
             before = self.processor_times()["confluent"]
             time.sleep(1)
             return self.processor_times()["confluent"] - before < 0.1
-        wait_until(idle, TIMEOUT, "the confluents to be idle")
+        wait_until(idle, "the confluents to be idle", deadline=TIMEOUT)
 
 
 def measure(title, kind, args, keys):

@@ -43,7 +43,7 @@ def grow(site: Site, size: int) -> None:
         assert answer.rc == 0, answer
     with site.set_up(), concurrent.futures.ThreadPoolExecutor(4) as pool:
         list(pool.map(join, added))
-    wait_until(lambda: len(first.raw_show()["active"]) == size - 1, 60, f"{size} members to be active")
+    wait_until(lambda: len(first.raw_show()["active"]) == size - 1, f"{size} members to be active")
     time.sleep(6)  # a new member tests its ports, writes what it has found, and closes those connections
 
 

@@ -52,7 +52,7 @@ def until_visible(writer: Server, reader: Server) -> list[float]:
         for number in range(100):
             note, began = f"seen-{number}", time.perf_counter()
             write(here, note)
-            wait_until(lambda n=note: f"'{n}'" in str(there.ask("retrieve", "/nodes/n1/attributes/current")), 30,
+            wait_until(lambda n=note: f"'{n}'" in str(there.ask("retrieve", "/nodes/n1/attributes/current")),
                        "the change to arrive", every=0)
             took.append(time.perf_counter() - began)
     return took

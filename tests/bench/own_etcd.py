@@ -64,7 +64,7 @@ class Losses:
                 if status["leader"] == status["header"]["member_id"]:
                     return member
             return None
-        return wait_until(found, 30, "etcd to have a leader")
+        return wait_until(found, "etcd to have a leader")
 
     def one(self, number):
         victim = self.leader()
@@ -82,7 +82,7 @@ class Losses:
             assert time.monotonic() - began < 60, "a change to be acknowledged"
         self.took.append(time.monotonic() - began)
         victim.power_on()
-        self.site.settled(self.members, 60)
+        self.site.settled(self.members)
         self.site.wait_voters(3)
 
 

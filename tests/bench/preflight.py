@@ -18,7 +18,7 @@ def start(folder: str) -> None:
     server.start("confluent", "sh", "-euc", START, "sh", server.home, sys.executable, *PROGRAM)
     process = server.processes["confluent"]
     try:
-        wait_until(lambda: process.poll() is not None or ask(server.socket, "retrieve", "/"), 60, "an answer")
+        wait_until(lambda: process.poll() is not None or ask(server.socket, "retrieve", "/"), "an answer", deadline=60)
         if process.returncode is None:
             return
         reason = f"exited with status {process.returncode}"

@@ -126,7 +126,7 @@ class RackSite:
             founder = self.running[0]
             pid = founder.pid
             founder.restart()
-            wait_until(lambda: founder.pid != pid, TIMEOUT, "the founder to restart", every=1)
+            wait_until(lambda: founder.pid != pid, "the founder to restart", deadline=TIMEOUT, every=1)
         self.settle()
 
     def define(self, rack: int) -> None:
@@ -168,7 +168,7 @@ class RackSite:
         def has_spread() -> bool:
             self.update([HEAD], {"location.room": mark})
             return all(listed(server, f"location.room=={mark}") for server in self.running)
-        wait_until(has_spread, RECOVERY, "a write to reach all confluents", every=0.5)
+        wait_until(has_spread, "a write to reach all confluents", deadline=RECOVERY, every=0.5)
 
     def is_idle(self) -> bool:
         before = {server: server.spent() for server in self.running}
@@ -177,7 +177,7 @@ class RackSite:
 
     def settle(self) -> None:
         self.synchronize()
-        wait_until(self.is_idle, RECOVERY, "the confluents to be idle")
+        wait_until(self.is_idle, "the confluents to be idle", deadline=RECOVERY)
 
     def restore(self) -> None:
         """Starts the dead servers, and gives each service node its rack back."""
@@ -190,7 +190,8 @@ class RackSite:
             self.update([f"rack{rack}"], {"collective.manager": f"sn{rack}"})
         # A confluent opens this port some seconds after its start.
         for name in CANDIDATES:
-            wait_until(lambda n=name: run("ss", "-N", n, "-Hlun", "sport = 1900"), RECOVERY, f"SSDP at {name}", every=1)
+            wait_until(lambda n=name: run("ss", "-N", n, "-Hlun", "sport = 1900"),
+                       f"SSDP at {name}", deadline=RECOVERY, every=1)
 
     def shut_down(self) -> None:
         for server in self.running:

@@ -62,7 +62,7 @@ def measure(site, members, nodes, leads):
     victim.run(f"nodeattrib n1-n{nodes} collective.manager={victim.title}")
     site.saved(members)
     writers = [Writes(member) for member in others]
-    wait_until(lambda: all(len(w.took) > 5 for w in writers), 30, "the first writes")
+    wait_until(lambda: all(len(w.took) > 5 for w in writers), "the first writes")
 
     victim.process.expected_exit = True
     off = threading.Thread(target=switch_off, args=(victim,))
@@ -70,9 +70,9 @@ def measure(site, members, nodes, leads):
     victim.process.signal(signal.SIGUSR1)
     off.start()
     # The nodes move in natural order, and asking for all of them would slow the moves down.
-    wait_until(lambda: victim.title not in str(others[0].read(f"/nodes/n{nodes}/attributes/current")), 60,
+    wait_until(lambda: victim.title not in str(others[0].read(f"/nodes/n{nodes}/attributes/current")),
                "the last node to move", every=0.02)
-    wait_until(lambda: not others[0].run(f"nodelist collective.manager={victim.title}"), 60, "all nodes to move")
+    wait_until(lambda: not others[0].run(f"nodelist collective.manager={victim.title}"), "all nodes to move")
     took = time.monotonic() - began
     off.join()
     for writer in writers:

@@ -78,8 +78,8 @@ def new_site(kind: type[Server], folder: str) -> Iterator[list[Server]]:
     try:
         form(servers)
         if kind is not Server:
-            wait_until(lambda: servers[0].collective("status").count("voter, in sync") == len(NAMES), TIMEOUT,
-                       "three voters", every=1)
+            wait_until(lambda: servers[0].collective("status").count("voter, in sync") == len(NAMES),
+                       "three voters", deadline=TIMEOUT, every=1)
         ask(servers[0].socket, "create", "/nodegroups/", {"name": "compute", "collective.manager": NAMES[0], **GROUP})
         busy_for(servers)
         yield servers

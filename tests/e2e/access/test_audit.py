@@ -25,7 +25,7 @@ def make_servers(shared_site):
     members = with_programs(world, "--any")
     for folder in (world.folder, members[0].home):
         os.chmod(folder, 0o711)
-    wait_until(lambda: os.path.exists(os.path.join(members[0].home, "members", "mgt2.sock")), 5, "mgt2's socket")
+    wait_until(lambda: os.path.exists(os.path.join(members[0].home, "members", "mgt2.sock")), "mgt2's socket")
     yield members
     for program in world.hardware.values():
         program.process.kill()
@@ -39,7 +39,7 @@ def audited(member, word):
     """The lines that have the word, once the log has all earlier ones."""
     mark = f"mark{os.urandom(4).hex()}"
     member.ask("revoke", name=mark)
-    member.process.wait_for_line(f"audit: collective revoke (name={mark})", 5)
+    member.process.wait_for_line(f"audit: collective revoke (name={mark})")
     return [re.sub(r" pid \d+", "", line.split(" audit: ")[1]) for line in member.text.splitlines()
             if " audit: " in line and word in line]
 
@@ -69,7 +69,7 @@ def test_a_command_has_one_entry_that_its_nodes_find(servers):
         "group rack -> row (a[201:299],b1-x) by root on mgt2: renamed",
         "group row (a[201:299],b1-x) by root on mgt2: removed"]
     assert changes(mgt2)[-10:] == expected
-    wait_until(lambda: changes(mgt3)[-10:] == expected, 5, "mgt3 to show the same")
+    wait_until(lambda: changes(mgt3)[-10:] == expected, "mgt3 to show the same")
     for noderange, found in (("a1", [1, 2, 4, 6]), ("a2", [1, 2, 3, 4, 7]), ("b1-x", [6, 8, 9]), ("row", [8, 9]),
                              ("a[2:3],-a2", [1, 4, 7]), ("~^a300$", [1, 4, 5]), ("a301", [])):
         assert changes(mgt3, noderange) == [expected[i] for i in found], noderange
@@ -108,7 +108,7 @@ def test_an_entry_does_not_name_the_nodes_that_have_failed(servers):
     mgt1.run("nodedefine e1-e4")
     mgt1.run("nodeattrib e2-e3 collective.manager=mgt2")
     assert "e4: claimed by mgt1" in mgt1.collective("claim", "e1-e4").out
-    wait_until(lambda: changes(mgt1)[-1] == "e[1,4] by root on mgt1: claimed", 5, "the entry to be corrected")
+    wait_until(lambda: changes(mgt1)[-1] == "e[1,4] by root on mgt1: claimed", "the entry to be corrected")
     assert mgt1.collective("resume").rc == 0
 
 
@@ -162,7 +162,7 @@ def test_hardware_and_operations_are_logged_where_they_are_asked_at_any_level(se
         session.send({"operation": "start", "path": "/nodes/h1/console/session"})
         session.receive()
         session.send({"operation": "update", "path": "/nodes/h1/power/state", "parameters": {"state": "on"}})
-        mgt1.process.wait_for_line("audit: update /nodes/h1/power/state (state=on), asked by root", 5)
+        mgt1.process.wait_for_line("audit: update /nodes/h1/power/state (state=on), asked by root")
     assert audited(mgt1, "/h1/console") == ["start /nodes/h1/console/session, asked by root (uid 0)"]
 
 
@@ -219,7 +219,7 @@ def test_refusals_are_logged_but_cannot_fill_the_disk(servers):
     subprocess.run([sys.executable, "-c",
                     "import os, socket, sys; os.setgroups([]); os.setgid(54321); os.setuid(54321); "
                     "s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.recv(99)", mgt1.socket], check=True)
-    mgt1.process.wait_for_line("audit: connect, asked by uid 54321 (uid 54321 pid ", 5)
+    mgt1.process.wait_for_line("audit: connect, asked by uid 54321 (uid 54321 pid ")
 
 
 def set_singly(member, count):
@@ -233,7 +233,7 @@ def test_the_entries_are_bounded_and_push_no_others_out(servers):
     mgt2 = servers[1]
     before = mgt2.history()
     set_singly(mgt2, 1300)
-    wait_until(lambda: 1000 <= len(mgt2.world.etcd.list(mgt2.world.key("edits/"))) < 1100, 20, "the oldest to go")
+    wait_until(lambda: 1000 <= len(mgt2.world.etcd.list(mgt2.world.key("edits/"))) < 1100, "the oldest to go")
     assert mgt2.history()[:len(before)] == before
     mgt2.run("nodedefine", ",".join(os.urandom(8).hex() for _ in range(400)))
     assert len(changes(mgt2, "many1")[-1]) < 3100 and ",...," in changes(mgt2, "many1")[-1]
@@ -259,11 +259,11 @@ def test_a_leader_of_release_0_3_0_is_not_disturbed(world):
         program.process.kill()
     assert audited(new, "/h1/") == ["update /nodes/h1/power/state (state=off), asked by root (uid 0 on mgt1)"]
     set_singly(new, 1300)
-    wait_until(lambda: len(world.etcd.list(world.key("edits/"))) < 1100, 20, "mgt2 to delete the oldest")
+    wait_until(lambda: len(world.etcd.list(world.key("edits/"))) < 1100, "mgt2 to delete the oldest")
     with Session(os.path.join(old.home, "members", "mgt2.sock")) as session:
         session.ask("delete", "/nodes/many1")
     assert new.history("removed") == ["removed: 1 node (many1) was removed by root on mgt1"]
-    assert len(wait_until(lambda: old.history("removed"), 5, "mgt1 to show the removal")) == 1
+    assert len(wait_until(lambda: old.history("removed"), "mgt1 to show the removal")) == 1
     assert old.raw_show(True)["counters"]["odd_keys"] == 0 and "can't be read" not in old.text
     old.command = new.command
     assert "'changes' is not an operation" in old.collective("history", "--changes").err

@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.paths import TOP
 from harness.wait import wait_until
 
@@ -165,7 +166,7 @@ def test_the_loop_logs_what_is_measured():
 
 def error_of(agent, name, case):
     """Sends one request and reads all of the answer. Returns its error, or None."""
-    with agent.session(timeout=300) as session:
+    with agent.session(timeout=2 * EVENTUALLY) as session:
         if name in PATHS:
             operation, path = name.split(" ")
             frames = session.ask(operation, "/" + path.replace("…", "power/state").replace("*", case[0]), case[1])
@@ -183,7 +184,7 @@ def longest_round(agent, seen):
     def lines():
         return [text for _, text in agent.process.lines[seen:]]
     assert "error" not in agent.ask("invite", name=f"mark{seen}")
-    wait_until(lambda: any(f"mark{seen}" in line for line in lines()), 60, "the log to be read")
+    wait_until(lambda: any(f"mark{seen}" in line for line in lines()), "the log to be read")
     assert "error" not in agent.ask("revoke", name=f"mark{seen}")
     return max((float(found[1]) for found in map(ROUND.search, lines()) if found), default=0)
 

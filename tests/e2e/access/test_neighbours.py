@@ -15,19 +15,19 @@ def test_a_socket_that_goes_with_its_folder_comes_back(world):
     session = agent.session()
 
     shutil.rmtree(folder)  # as systemd does with a RuntimeDirectory= when its service stops
-    wait_until(agent.answers, 10, "the socket to be back")
+    wait_until(agent.answers, "the socket to be back")
     assert session.collective(operation="invitations") is not None, "who was connected still is"
 
     other = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     os.unlink(agent.socket)  # as that service does when it starts
     other.bind(agent.socket)
     other.listen()
-    agent.process.wait_for_line("commands do not reach this agent: another program", 10)
+    agent.process.wait_for_line("commands do not reach this agent: another program")
     theirs = os.stat(agent.socket).st_ino
     holds_for(lambda: os.stat(agent.socket).st_ino == theirs, 3, "it is left to the other one")
     other.close()
     os.unlink(agent.socket)
-    wait_until(agent.answers, 20, "the socket to be back again")
+    wait_until(agent.answers, "the socket to be back again")
     session.close()
 
 

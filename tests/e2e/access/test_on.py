@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hardware import managed, with_programs
 from harness.hosting import External
 from harness.reader import as_reader
@@ -22,7 +23,7 @@ def make(world):
         os.chmod(folder, 0o711)
     for member in members:
         for other in members:
-            wait_until(lambda m=member, o=other: os.path.exists(way(m, o.title)), 5,
+            wait_until(lambda m=member, o=other: os.path.exists(way(m, o.title)),
                        f"{member.title} to have a socket for {other.title}")
     return members
 
@@ -89,7 +90,7 @@ def test_a_change_names_who_asked_for_it_and_where(servers):
     with Session(way(servers[0], "mgt2")) as session:
         assert session.ask("update", "/nodes/n2/power/state", {"state": "off"}) == [{"state": {"value": "off"}}]
     servers[1].process.wait_for_line(
-        f"update /nodes/n2/power/state (state=off), asked by root (uid 0 pid {os.getpid()} on mgt1)", 5)
+        f"update /nodes/n2/power/state (state=off), asked by root (uid 0 pid {os.getpid()} on mgt1)")
 
 
 @pytest.mark.needs("root")
@@ -124,13 +125,13 @@ def test_a_member_that_is_gone(world):
     answer = on(mgt1, "mgt3", mgt1.command, "show")
     assert answer.rc == 1 and answer.err.startswith("Collective member mgt3 is unreachable ("), answer
     mgt2.stop()
-    with Session(way(mgt1, "mgt2"), 30) as session:
+    with Session(way(mgt1, "mgt2"), EVENTUALLY) as session:
         (error,) = session.ask("retrieve", "/discovery/")
     assert error["errorcode"] == 503 and "mgt2 is unreachable" in error["error"]
     assert time.monotonic() - began < 30
     mgt2.cont()
-    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, 15, "mgt3 to be deleted")
+    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, "mgt3 to be deleted")
     for member in (mgt1, mgt2):
-        wait_until(lambda m=member: not os.path.exists(way(m, "mgt3")), 10, "its socket to be gone")
+        wait_until(lambda m=member: not os.path.exists(way(m, "mgt3")), "its socket to be gone")
     assert "mgt3 is not a recognized collective member" in on(mgt1, "mgt3", "true").err
     end_programs(world)

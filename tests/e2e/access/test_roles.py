@@ -16,12 +16,12 @@ import threading
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT, is_older_than, since
 from harness.confluents import followers
 from harness.findings import wait_finding, wait_no_finding
-from harness.following import DEADLINE, make_certificate
+from harness.following import make_certificate
 from harness.hosting import External
 from harness.paths import TOP
 from harness.terminal import read_until
@@ -154,7 +154,7 @@ def make_site(shared_site, shared_etcd):
         if role:
             create(site, "users", name, role)
     site.serving()
-    wait_until(lambda: os.path.exists(through(site)), DEADLINE, "mgt1 to have a socket for mgt2")
+    wait_until(lambda: os.path.exists(through(site)), "mgt1 to have a socket for mgt2")
     return site
 
 
@@ -183,7 +183,7 @@ def connect_as(user, path, count):
 class Login(Session):
     def __init__(self, path, user, sock=None):  # pylint: disable=super-init-not-called
         self.sock = sock or connect_as(user, path, 1)[0]
-        self.sock.settimeout(DEADLINE)
+        self.sock.settimeout(EVENTUALLY)
         self.banner, self.passed = self.receive(), self.receive()["authpassed"]
 
     def refuses(self, operation, path, parameters=None):
@@ -346,7 +346,7 @@ def test_our_commands_work_with_a_role(site):
             done = subprocess.run(argv, executable=f"/proc/self/fd/{f.fileno()}", pass_fds=[f.fileno()], text=True,
                                   user=UIDS[user], group=GIDS["plain"], extra_groups=[], stdout=subprocess.PIPE,
                                   stderr=stderr, env=os.environ | {"CONFLUENT_HOST": site.agents[0].socket},
-                                  timeout=60, check=False)
+                                  timeout=EVENTUALLY, check=False)
         return done.stdout + (done.stderr or "")
     assert run("otto", "nodedefine", "v1") == "v1: created\n"
     assert run("otto", "nodeattrib", "v1", "location.u=3") == "v1: 3\n"
@@ -429,7 +429,7 @@ def test_the_log_of_a_console_names_the_user(site, node):
     for user in ("otto", "gus"):
         open_console(site, user, node)
     lines = [f" {event} by {user}]".encode() for event in ("connection", "disconnection") for user in ("otto", "gus")]
-    wait_until(lambda: log.exists() and all(line in log.read_bytes() for line in lines), DEADLINE, f"{lines} in {log}")
+    wait_until(lambda: log.exists() and all(line in log.read_bytes() for line in lines), f"{lines} in {log}")
 
 
 @pytest.mark.takes(12)
@@ -623,7 +623,7 @@ def test_a_changed_role_counts_from_the_next_request(site):
         assert not login.refuses("update", *power)
         known = "Power" if CONFLUENT else None
         wait_until(lambda: site.servers[0].state()["users"].get("chris", {}).get("role") == known,
-                   DEADLINE, "confluent to lose the former role")
+                   "confluent to lose the former role")
         mgt1.request("delete", "/users/chris")
         assert login.refuses("retrieve", power[0])
         write_accounts(site.servers[0], chris=["plain", "watchers"])
@@ -654,7 +654,7 @@ def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
         assert mona.refuses("retrieve", "/nodes/") and not mona.refuses("retrieve", "/")
         write_rules(server, "allowedbyrole:\n  Monitor: {retrieve: [*]}\n")
         assert "authorization.yaml: line 2" in mona.refuses("retrieve", "/")
-        server.agent.process.wait_for_line("all roles but Administrator are refused", DEADLINE)
+        server.agent.process.wait_for_line("all roles but Administrator are refused")
         assert not ada.refuses("retrieve", "/")
         assert "authorization.yaml: line 2" in str(wait_finding(server.agent, "roles_invalid", "mgt1"))
         write_rules(server, "allowedbyrole:\n  Monitor: {retrieve: /node*/power/state}\n")
@@ -693,7 +693,7 @@ def test_a_member_of_the_former_release_serves_its_nodes_and_lets_no_role_read_e
     site.join(old.agent)
     site.run("nodedefine n3 collective.manager=mgt3", *site.confluents.bmc("n3"))
     site.serving()
-    wait_until(lambda: os.path.exists(through(site, "mgt3")), DEADLINE, "mgt1 to have a socket for mgt3")
+    wait_until(lambda: os.path.exists(through(site, "mgt3")), "mgt1 to have a socket for mgt3")
     with here(site, "otto") as login:
         assert login.ask("update", "/nodes/n3/power/state", {"state": "on"}) == [{"state": {"value": "on"}}]
         assert "older than 0.4.0" in str(login.ask("create", FIRMWARE.format("n3"), {"filename": "/etc/passwd"}))

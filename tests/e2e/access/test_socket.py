@@ -10,6 +10,7 @@ import sys
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT
 from harness.paths import E2E
 from harness.wait import wait_until
@@ -44,7 +45,7 @@ def test_invite_and_join_as_upstreams_tool_asks_them(world):
     joiner = world.agent("mgt5")
     answer = joiner.ask("join", invitation=token, server=mgt1.server)
     assert answer["status"] == "Success"
-    wait_until(joiner.is_active, 10, "the joiner to be active")
+    wait_until(joiner.is_active, "the joiner to be active")
 
 
 def test_failures_come_as_errors(trio):
@@ -119,7 +120,7 @@ def test_a_descriptor_that_is_sent_is_closed_with_its_session(trio):
         session.send_descriptor({"filename": "/x", "mode": "r"}, write_end)
         os.close(write_end)
         assert "version" in session.ask("retrieve", "/version")[0]
-    ready, _, _ = select.select([read_end], [], [], 10)
+    ready, _, _ = select.select([read_end], [], [], EVENTUALLY)
     assert ready and os.read(read_end, 1) == b"", "nobody holds the other end any more"
     os.close(read_end)
 
@@ -146,7 +147,7 @@ def test_the_status_gets_in_when_commands_have_all_connections(trio):
         assert all("version" in session.answer()[0] for session in served)
         assert "too many connections" in member.on_nodes("nodelist").err
         assert member.collective("status").out.startswith("Collective ")
-    wait_until(lambda: member.on_nodes("nodelist").rc == 0, 30, "the agent to serve commands again")
+    wait_until(lambda: member.on_nodes("nodelist").rc == 0, "the agent to serve commands again")
 
 
 AS_NOBODY = """
@@ -175,7 +176,7 @@ def open_to_all(world, agent):
 def test_strangers_may_do_nothing_and_break_nothing(trio, uid):
     open_to_all(trio[0].world, trio[0])
     done = subprocess.run([sys.executable, "-c", AS_NOBODY, trio[0].socket, str(uid), E2E],
-                          capture_output=True, text=True, timeout=20, check=False)
+                          capture_output=True, text=True, timeout=EVENTUALLY, check=False)
     assert done.returncode == 0 or "Closed" in done.stderr or "Connection" in done.stderr, done
     if done.returncode == 0:
         passed, answer = json.loads(done.stdout)
@@ -195,7 +196,7 @@ def test_a_stale_socket_is_replaced(world):
 def test_a_live_socket_is_refused(world):
     agent = world.agent("mgt1", name="mgt1")
     second = subprocess.run([AGENT, "-c", agent.config_file], capture_output=True, text=True,
-                            timeout=20, check=False)
+                            timeout=EVENTUALLY, check=False)
     assert second.returncode != 0
     assert "already running" in second.stderr
     assert agent.answers(), "the first goes on"
@@ -207,6 +208,6 @@ def test_a_regular_file_in_the_sockets_place_is_not_removed(world):
         f.write("precious")
     agent.start(wait=False)
     agent.process.expected_exit = True
-    assert agent.process.wait(10) != 0
+    assert agent.process.wait() != 0
     with open(agent.socket, encoding="ascii") as f:
         assert f.read() == "precious"

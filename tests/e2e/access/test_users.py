@@ -36,7 +36,7 @@ def change_key(members):
     def over():
         answers = [member.ask("rekey", query=True) for member in members]
         return all((answer["key"], answer["stage"]) == (key, "idle") for answer in answers)
-    wait_until(over, 60, "the change of the key to end")
+    wait_until(over, "the change of the key to end")
     return key
 
 
@@ -269,7 +269,7 @@ def test_beside_a_leader_of_the_release_without_users(world):
     released.require("0.2.0")
     old = released.use_released(world.agent("mgt1", start=False, name="mgt1"), True, "0.2.0").start()
     token = old.invite("mgt2")
-    wait_until(old.is_active, 60, "mgt1 to be active")
+    wait_until(old.is_active, "mgt1 to be active")
     new = world.agent("mgt2", name="mgt2")
     assert new.join(old, token).rc == 0
     assert world.settled([old, new]) is old

@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND, run_command, spawn_command
 from harness.fake import FakeAgent, frame, frames
 from harness.terminal import echoes, on_terminal, read_until
@@ -46,7 +47,7 @@ def test_a_large_answer_is_printed_as_it_comes(fake, large):
     # With less memory than the answer is long.
     limit = "" if sanitized() else f"ulimit -v {len(large) >> 10} && "
     done = subprocess.run(["bash", "-c", limit + 'exec -a nodeattrib "$0" everything custom.a7',
-                           COMMAND], capture_output=True, text=True, timeout=60, check=False,
+                           COMMAND], capture_output=True, text=True, timeout=EVENTUALLY, check=False,
                           env=dict(os.environ, CONFLUENT_HOST=agent.path))
     assert (done.returncode, done.stderr) == (0, "")
     lines = done.stdout.splitlines()
@@ -59,7 +60,7 @@ def test_a_reader_that_goes_away_ends_a_command_quietly(fake, large):
     process = spawn_command("nodeattrib", "everything", socket=agent.path)
     assert process.stdout.readline() == "n1: custom.a0: " + "x" * 20 + "\n"
     process.stdout.close()
-    assert process.wait(20) == -signal.SIGPIPE
+    assert process.wait() == -signal.SIGPIPE
     assert process.stderr.read() == ""
     process.stderr.close()
 
@@ -68,7 +69,7 @@ def test_a_command_that_cannot_write_says_so(fake):
     agent = fake(lambda request: frames([value("n1", "a", value="x")]))
     with open("/dev/full", "w", encoding="ascii") as full:
         process = spawn_command("nodeattrib", "n1", socket=agent.path, stdout=full)
-        _, err = process.communicate(timeout=20)
+        _, err = process.communicate(timeout=EVENTUALLY)
     assert process.returncode == 1
     assert "No space left on device" in err
 
@@ -76,11 +77,11 @@ def test_a_command_that_cannot_write_says_so(fake):
 def test_a_value_is_not_to_be_seen_in_the_list_of_processes(fake):
     agent = fake(lambda request: None)
     process = spawn_command("nodeattrib", "n1", "secret.x=hunter2", socket=agent.path)
-    assert agent.asked.wait(20)
+    assert agent.asked.wait(EVENTUALLY)
     with open(f"/proc/{process.pid}/cmdline", "rb") as f:
         seen = f.read()
     agent.release.set()
-    process.communicate(timeout=20)
+    process.communicate(timeout=EVENTUALLY)
     assert b"secret.x=" in seen and b"hunter2" not in seen
     assert agent.requests[0]["parameters"] == {"secret.x": "hunter2"}
 

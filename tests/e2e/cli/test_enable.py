@@ -33,7 +33,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     assert rc == 1 and "collective hardware enable" in said
     assert "works on its own" in server.run("collective", "hardware", "show")
     server.run("systemctl", "restart", "confluent")
-    wait_until(lambda: server.has(HOME) and server.version(HOME) == "stand-in", 20, "confluent to be back")
+    wait_until(lambda: server.has(HOME) and server.version(HOME) == "stand-in", "confluent to be back")
 
     # a dry run and a refusal change nothing
     plan = json.loads(server.run("collective", "hardware", "enable", "--dry-run", "--json"))
@@ -49,7 +49,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     assert server.run("nodeattrib", "n1-n2", "location.u", "collective.manager") == \
         "n1: collective.manager: mgt1\nn1: location.u: 1\nn2: collective.manager: mgt1\nn2: location.u: 2\n"
     assert "Nodes of this member: 2" in server.run("collective", "hardware", "show")
-    wait_until(lambda: server.nodes(BEHIND) == ["n1/", "n2/"], 20, "confluent to have this member's nodes")
+    wait_until(lambda: server.nodes(BEHIND) == ["n1/", "n2/"], "confluent to have this member's nodes")
 
     # confluent has its place again, and the collective keeps what it has
     deadline = "/run/collectived/guard.sock.deadline"
@@ -71,7 +71,7 @@ def test_confluent_and_the_agent_share_a_server(server):
     assert answer["differences"] == ["node n2: location.u"]
     assert server.run("nodelist") == "n1\nn2\nn3\n"
     assert server.run("nodeattrib", "n2", "location.u") == "n2: location.u: 2\n"
-    wait_until(lambda: server.nodes(BEHIND) == ["n1/", "n2/", "n3/"], 20, "confluent to have this member's nodes")
+    wait_until(lambda: server.nodes(BEHIND) == ["n1/", "n2/", "n3/"], "confluent to have this member's nodes")
     assert server.run("systemctl", "show", "-P", "NRestarts", "confluent") == "0\n", "the guard left it alone"
 
 
@@ -93,7 +93,7 @@ def test_a_former_collective_of_confluent_is_left_alone(server):
                  "chown confluent /etc/confluent/cfg/collective")
     before = server.own_files()
     server.install()
-    wait_until(lambda: server.ask("collective", "show")[1] == "Collective mode not enabled on this system\n", 20,
+    wait_until(lambda: server.ask("collective", "show")[1] == "Collective mode not enabled on this system\n",
                "the agent to answer")
     server.run("collective", "gencert")
     assert server.has("/etc/collective/privkey.pem")
@@ -101,7 +101,7 @@ def test_a_former_collective_of_confluent_is_left_alone(server):
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
     assert rc == 1 and "systemctl start confluent" in said
     server.run("systemctl", "start", "confluent")
-    wait_until(lambda: server.version(HOME) == "stand-in", 20, "confluent to take its socket")
+    wait_until(lambda: server.version(HOME) == "stand-in", "confluent to take its socket")
     # no member yet, and it has to be invited or to invite: the nodes wait
     server.configure()
     assert "not in a collective yet" in server.run("collective", "hardware", "enable", "--yes")
@@ -128,7 +128,7 @@ def test_confluent_is_installed_on_a_member(machine):
     assert "is stopped: it was not running before" in machine.run("collective", "hardware", "disable", "--yes")
     assert machine.ask("systemctl", "is-active", "confluent")[0] != 0
     assert machine.run("systemctl", "show", "-P", "MainPID", "collectived") == agent
-    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), 15, "mgt1 to be a member still")
+    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), "mgt1 to be a member still")
 
 
 @pytest.mark.takes(60)

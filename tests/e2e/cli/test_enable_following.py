@@ -35,7 +35,7 @@ def pid(server, unit):
 def expect_following(server, nodes=("n1/", "n2/")):
     shown = hardware(server, "show")
     assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
-    wait_until(lambda: set(server.nodes(BEHIND)) - {"mgt1/"} == set(nodes), 20, "confluent to have the nodes")
+    wait_until(lambda: set(server.nodes(BEHIND)) - {"mgt1/"} == set(nodes), "confluent to have the nodes")
     assert server.run("cat", "/etc/collective/confluent-master.key") == MASTER_KEY + "\n"
     assert server.protocol(HOME, "retrieve", "/users/")[0]["item"]["href"].startswith("alice")
     assert not server.has("/run/collective-dump")
@@ -107,18 +107,18 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
 
     server.write("/etc/confluent-protocol", "--protocol v5")
     server.run("systemctl", "restart", "confluent")
-    wait_until(lambda: hardware(server, "show")["version"] == "stand-in", 20, "the new confluent to answer")
+    wait_until(lambda: hardware(server, "show")["version"] == "stand-in", "the new confluent to answer")
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
     assert rc == 0 and "protocol version is not v4" in said
     assert hardware(server, "show")["mode"] == "fed"
     assert server.run("cat", "/etc/confluent/service.cfg") == SETTINGS
-    wait_until(lambda: hardware(server, "show")["fed"] == 1, 20, "confluent to be fed")
+    wait_until(lambda: hardware(server, "show")["fed"] == 1, "confluent to be fed")
 
 
 def test_the_dry_run_says_that_confluent_is_too_old_to_follow(server):
     server.write("/etc/confluent-protocol", "--version 3.8.2")
     server.run("systemctl", "restart", "confluent")
-    wait_until(lambda: "3.8.2" in str(server.protocol(HOME, "retrieve", "/version")), 20, "confluent to answer")
+    wait_until(lambda: "3.8.2" in str(server.protocol(HOME, "retrieve", "/version")), "confluent to answer")
     rc, out, said = server.ask("collective", "hardware", "enable", "--dry-run")
     assert rc == 0 and "too old to follow the agent: upgrade it to 3.9" in said, said
     assert "In fed mode" in out and "as a follower" not in out
@@ -146,7 +146,7 @@ def test_nothing_is_stopped_before_it_is_known_to_work(server):
     expect_refusal("etcd is not installed")
     server.run("mv", "/root/etcd", "/usr/bin")
     server.run("systemd-run", "--unit=other", "python3", "-m", "http.server", "-b", "127.0.0.1", "13004")
-    wait_until(lambda: ":13004 " in server.run("ss", "-ltn"), 20, "the port to be taken")
+    wait_until(lambda: ":13004 " in server.run("ss", "-ltn"), "the port to be taken")
     expect_refusal("port 13004 is in use")
     server.run("systemctl", "stop", "other", "collectived")
     assert hardware(server, "enable", "--dry-run")["missing"]["users"] == 1

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.etcd import etcd_binary
 from harness.hosting import BuiltIn, External
 from harness.paths import TOP
@@ -42,7 +43,7 @@ def make_ctl(etcd_kind):
 
 def without_agent(member, *args, **kwargs):
     return subprocess.run([member.command, "-s", member.socket, "etcdctl", *args], capture_output=True, text=True,
-                          timeout=60, check=False, **kwargs)
+                          timeout=EVENTUALLY, check=False, **kwargs)
 
 
 def stand_in(folder, script):
@@ -72,8 +73,7 @@ def test_the_built_in_etcd_from_any_member_and_without_quorum(new_site, etcd_kin
     mgt1.run("nodedefine n1")
     (put,) = documented("nodes.md", "put")
     assert ctl(mgt4, *put) == "OK\n"
-    wait_until(lambda: mgt2.run("nodeattrib n1 collective.manager") == "n1: collective.manager: mgt3\n", 10,
-               "the change")
+    wait_until(lambda: mgt2.run("nodeattrib n1 collective.manager") == "n1: collective.manager: mgt3\n", "the change")
     for get in documented("reference/keyspace.md", "(?:get|lease list)"):
         assert ctl(mgt2, *get)
     assert ctl(mgt1, "put", "/other", stdin="from stdin") == "OK\n"
@@ -139,7 +139,7 @@ def test_who_may_only_read_gets_no_credentials(new_site):
     mgt1.start()
 
     def ask():
-        with Session(mgt1.socket, 10) as session:
+        with Session(mgt1.socket) as session:
             return [session.passed, session.collective(operation="etcd_access")]
     passed, answer = as_reader(ask)
     assert passed == 1 and list(answer) == ["error"] and "root" in answer["error"], answer

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND, run_command
 from harness.paths import TOP
 from harness.required import missing
@@ -62,14 +63,14 @@ def test_etcd_has_what_was_typed_and_what_is_put_there_counts(clean, mgt1, mgt2,
     world.etcd.put(folder + "collective.manager", "mgt3")
     for sh in (mgt1, mgt2):
         wait_until(lambda sh=sh: sh.lines("nodeattrib n1 collective.manager") ==
-                   ["n1: collective.manager: mgt3"], 10, "what was put by hand to be seen")
+                   ["n1: collective.manager: mgt3"], "what was put by hand to be seen")
 
 
 @pytest.mark.smoke
 def test_what_one_member_wrote_another_shows(clean, mgt1, mgt2):
     mgt2("nodedefine n1-n3 location.rack=7 location.u={n1}",
          "n1: created\nn2: created\nn3: created\n")
-    wait_until(lambda: mgt1.lines("nodelist") == ["n1", "n2", "n3"], 10, "mgt1 to know the nodes")
+    wait_until(lambda: mgt1.lines("nodelist") == ["n1", "n2", "n3"], "mgt1 to know the nodes")
     mgt1("nodeattrib n2 location -b",
          "n2: location.height:\nn2: location.rack: 7\nn2: location.room:\nn2: location.row:\n"
          'n2: location.u: 2 (derived from expression "{n1}")\n')
@@ -155,13 +156,13 @@ def test_the_shell_does_not_choose_other_nodes(clean, mgt1, pair, tmp_path, shel
     source = f". {profile}.sh" if shell == "bash" else f"source {profile}.csh"
     env = dict(os.environ, CONFLUENT_HOST=pair[0].socket,
                PATH=f"{tmp_path}/bin:{os.environ['PATH']}", HISTFILE="/dev/null")
-    got = subprocess.run(argv, cwd=tmp_path, env=env, text=True, timeout=60, check=False,
+    got = subprocess.run(argv, cwd=tmp_path, env=env, text=True, timeout=EVENTUALLY, check=False,
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          input=f"{source}\nnoderemove dn[22-23]\nnoderemove 'dn[22-23]' | cat\n")
     assert "shell expanded dn[22-23]: write 'dn[22-23]' in quotes" in got.stdout, got
     assert "dn22: deleted\ndn23: deleted\n" in got.stdout, got
     mgt1("nodelist", "dn2\n")
-    got = subprocess.run(argv, cwd=tmp_path, env=env, text=True, timeout=60, check=False,
+    got = subprocess.run(argv, cwd=tmp_path, env=env, text=True, timeout=EVENTUALLY, check=False,
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          input=f"{source}\nfalse && noderemove dn2\necho dn2 | noderemove -\n")
     assert got.stdout.count("dn2: deleted") == 1 and "empty" not in got.stdout, got

@@ -11,11 +11,11 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT, answers_in_upper_case
 from harness.confluents import StandIns
 from harness.follower_discovery import devices, mac
-from harness.following import DEADLINE
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.confluent
 
 def start(site):
     site.start()
-    wait_until(lambda: os.path.exists(f"{site.agents[0].home}/members/mgt3.sock"), DEADLINE, "a socket for mgt3")
+    wait_until(lambda: os.path.exists(f"{site.agents[0].home}/members/mgt3.sock"), "a socket for mgt3")
     return site
 
 
@@ -51,10 +51,10 @@ def on_all(site, left_out=(), status=0, command=COMMAND, **user):
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE, **user) as process:
         path = process.stdout.readline().strip()
         assert path, process.stderr.read()
-        with Session(path, 2 * DEADLINE) as session:
+        with Session(path, EVENTUALLY) as session:
             session.path, session.process = path, process
             yield session
-            errors = process.communicate(timeout=DEADLINE)[1]
+            errors = process.communicate(timeout=EVENTUALLY)[1]
     named = [line.replace(": skipping ", ": ").split()[1].rstrip(":") for line in errors.splitlines()]
     assert named == list(left_out), errors
     assert process.returncode == status and not os.path.exists(os.path.dirname(path))
@@ -81,7 +81,7 @@ def record(session, path):
 
 def assigners(site, number):
     return wait_until(lambda: [agent.title for agent in site.agents
-                               if f"update {device(number)}" in agent.process.text], DEADLINE, "the audit line")
+                               if f"update {device(number)}" in agent.process.text], "the audit line")
 
 
 @pytest.mark.parametrize("size", [2, 40])
@@ -118,7 +118,7 @@ def test_clear_and_rescan_go_to_all(site):
         for path in ("/discovery/rescan", "/networking/macs/rescan"):
             assert session.ask("update", path, {"rescan": "start"}) == [{"rescan": "started"}]
             for agent in site.agents:
-                agent.process.wait_for_line(f"update {path}", DEADLINE)
+                agent.process.wait_for_line(f"update {path}")
 
 
 @pytest.mark.stand_in
@@ -206,7 +206,7 @@ def test_an_import_has_more_connections_than_an_agent_takes(site):
     numbers = [next(fresh) for _ in range(12)]
     see(site, [], numbers, numbers)
     with on_all(site) as session, contextlib.ExitStack() as stack:
-        others = [stack.enter_context(Session(session.path, DEADLINE)) for _ in range(300)]
+        others = [stack.enter_context(Session(session.path, EVENTUALLY)) for _ in range(300)]
         for other in others:
             assert record(other, device(numbers[0]))["macs"]
         for other, number in zip(others, numbers):
@@ -227,7 +227,7 @@ def test_a_user_has_the_rights_of_its_role(site):
     command = shutil.copy(COMMAND, site.folder)
     user = {"user": "daemon", "group": "daemon", "extra_groups": []}
     refused = subprocess.run([command, "-s", site.agents[0].socket, "on", "--all", "true"], capture_output=True,
-                             timeout=DEADLINE, check=False, **user)
+                             timeout=EVENTUALLY, check=False, **user)
     assert refused.returncode == 1 and b"permission denied" in refused.stderr
     site.agents[0].request("create", "/users/", {"name": "daemon", "role": "Monitor"})
     site.serving()
@@ -246,10 +246,10 @@ def test_other_requests_go_to_this_agent(site):
         assert json.loads(answer.out)["name"] == name
     with on_all(site) as session:
         assert os.stat(os.path.dirname(session.path)).st_mode & 0o777 == 0o700
-        with Session(session.path, DEADLINE) as other:
+        with Session(session.path, EVENTUALLY) as other:
             other.send(b"{")
             assert other.answer()[0]["errorcode"] == 400
-        with Session(session.path, DEADLINE) as other, open(os.devnull, "rb") as file:
+        with Session(session.path, EVENTUALLY) as other, open(os.devnull, "rb") as file:
             other.send_descriptor({"filename": "f", "mode": "rb"}, file.fileno())
             assert "cannot pass a file" in record(other, "/nodes/")["error"]
         see(site, [], [2], [])
@@ -261,9 +261,9 @@ def test_other_requests_go_to_this_agent(site):
         if CONFLUENT:
             assert answers_in_upper_case(session)
         else:
-            wait_until(lambda: "n2 at mgt2" in session.receive(), DEADLINE, "the console")
+            wait_until(lambda: "n2 at mgt2" in session.receive(), "the console")
             session.send(b"typed", TEXT)
-            wait_until(lambda: "typed" in session.receive(), DEADLINE, "the echo")
+            wait_until(lambda: "typed" in session.receive(), "the echo")
 
 
 @pytest.mark.parametrize("words, status, text", [
@@ -314,14 +314,14 @@ def test_a_member_that_hangs_is_named_and_not_asked_again(site, process):
     see(site, [1], [2, number], [3, number])
     site.run(f"nodedefine d{number} collective.manager=mgt2")
     site.serving()
-    with on_all(site, ["mgt2"]) as session, Session(session.path, 2 * DEADLINE) as other:
+    with on_all(site, ["mgt2"]) as session, Session(session.path, EVENTUALLY) as other:
         site.servers[1].process(process).stop()
         try:
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 assert list(pool.map(listed, (session, other))) == [[1, 3, number]] * 2
         finally:
             site.heal()
-        with Session(session.path, DEADLINE) as later:
+        with Session(session.path, EVENTUALLY) as later:
             assert listed(later) == [1, 3, number]
             assert later.ask("update", device(number), {"node": f"d{number}"}) == [{"assigned": f"d{number}"}]
     assert assigners(site, number) == ["mgt3"]

@@ -4,6 +4,7 @@ import json
 import os
 import re
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND, spawn_command
 from harness.fake import FakeAgent, frame
 from harness.terminal import on_terminal, read_until
@@ -44,7 +45,7 @@ def test_a_large_change_shows_progress_at_a_terminal_only(world):
         etcd.cont()
     assert finish(pid, terminal, seen, b"c300: x\r\n") == [f"c{number}: x" for number in range(1, 301)]
     assert b"\x1b" not in read_until(dumb[1], b"b300: x\r\n")
-    out, err = piped.communicate(timeout=60)
+    out, err = piped.communicate(timeout=EVENTUALLY)
     assert (piped.returncode, out.count("\n"), err) == (0, 299, "")
 
 

@@ -70,14 +70,14 @@ def offer_key(member, handshake, name, token=None):
     """Goes as far as the barrier."""
     handshake.send_name(name, token)
     handshake.send_key(handshake.read_nonce())
-    wait_until(lambda: stored(member, name, "crypted.selfapikey") == handshake.hash, 30, "the hash to be stored")
+    wait_until(lambda: stored(member, name, "crypted.selfapikey") == handshake.hash, "the hash to be stored")
 
 
 def assert_refused(member, name, why, **kwargs):
     with pytest.raises(Refused) as refusal:
         ask(member, name, **kwargs)
     assert refusal.value.sealed is None
-    wait_until(lambda: any(f"apikey: {name} at " in line and why in line for line in member.text.splitlines()), 30,
+    wait_until(lambda: any(f"apikey: {name} at " in line and why in line for line in member.text.splitlines()),
                f"{member.title} to log '{why}'")
 
 
@@ -145,7 +145,7 @@ def test_500_nodes_at_once_beside_silent_connections(members):
         assert silent[0].read(len(GREETING)) == GREETING
         with pytest.raises(Refused):
             silent[0].read(1)
-        wait_until(lambda: "too many connections" in one.text, 30, "the oldest of an address to be closed")
+        wait_until(lambda: "too many connections" in one.text, "the oldest of an address to be closed")
         one.stop()  # they all arrive before any is accepted
         try:
             nodes = {f"d{i}": stack.enter_context(connect(one, source=f"127.1.{i // 200}.{i % 200 + 1}"))
@@ -208,8 +208,8 @@ def test_a_node_that_leaves_while_it_is_being_disarmed_can_ask_again(members):
         with pytest.raises(socket.timeout):
             handshake.read_answer()
     one.world.reconnect(one)
-    wait_until(lambda: "apikey: j1 at" in one.text, 30, "the end of the request")
-    key = wait_until(lambda: ask(one, "j1", source=FAR, token="token"), 30, "a key for the same token")
+    wait_until(lambda: "apikey: j1 at" in one.text, "the end of the request")
+    key = wait_until(lambda: ask(one, "j1", source=FAR, token="token"), "a key for the same token")
     assert key == stored(one, "j1", "crypted.selfapikey")
 
 
@@ -228,7 +228,7 @@ def test_no_answer_is_sent_when_an_installer_gives_up(members, node, patient):
             holds_for(lambda: not answered(), 1, "the barrier outlasts the installer's timeout")
         finally:
             two.cont()
-        wait_until(lambda: stored(one, node, "deployment.apiarmed") == "", 30, "the node to be disarmed")
+        wait_until(lambda: stored(one, node, "deployment.apiarmed") == "", "the node to be disarmed")
         one.knows(revision(one, node, "deployment.apiarmed"))
         if not patient:
             one.stop()  # on a busy machine the answer may be due by now, and must not cross the close
@@ -240,7 +240,7 @@ def test_no_answer_is_sent_when_an_installer_gives_up(members, node, patient):
             handshake.close()
         finally:
             one.cont()
-    wait_until(lambda: stored(one, node, "deployment.apiarmed") == "once", 30, "the rollback")
+    wait_until(lambda: stored(one, node, "deployment.apiarmed") == "once", "the rollback")
     assert ask(one, node) == stored(one, node, "crypted.selfapikey")
 
 
@@ -254,7 +254,7 @@ def test_a_request_that_was_given_up_replaces_no_key(members):
         one.stop()
         handshake.send_key(nonce)
     one.cont()
-    wait_until(lambda: re.search("apikey: l1 at .* closed the connection", one.text), 30, "the refusal")
+    wait_until(lambda: re.search("apikey: l1 at .* closed the connection", one.text), "the refusal")
     assert stored(one, "l1", "crypted.selfapikey") == key
 
 
@@ -267,7 +267,7 @@ def lost_answer(member, name):
         nonce = handshake.read_nonce()
         member.world.wire.one_way([member.host], [node], down=True)
         handshake.send_key(nonce)
-        wait_until(lambda: on_host(member.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), 30, "the answer to be sent")
+        wait_until(lambda: on_host(member.host, f"ss -Htn state fin-wait-1 dst {node.ip}"), "the answer to be sent")
         yield
 
 
@@ -276,7 +276,7 @@ def test_an_answer_that_is_lost_is_taken_back(members):
     one.run("nodedefine f1 deployment.apiarmed=once")
     with lost_answer(one, "f1"):
         pass
-    wait_until(lambda: stored(one, "f1", "deployment.apiarmed") == "once" and "answer was lost" in one.text, 30,
+    wait_until(lambda: stored(one, "f1", "deployment.apiarmed") == "once" and "answer was lost" in one.text,
                "the rollback")
     assert ask(two, "f1") == stored(one, "f1", "crypted.selfapikey")
 
@@ -295,7 +295,7 @@ def test_a_member_never_connects_from_the_port_of_a_node(members):
     sysctl(two.host, "ipv4/ip_local_port_range", "1 1499")
     for _ in range(3):
         one.restart()
-        wait_until(one.is_active, 60, "mgt1 to be active")
+        wait_until(one.is_active, "mgt1 to be active")
         answer = two.collective("on", "mgt1", two.command, "show")
         assert answer.rc == 0, answer
 
@@ -308,7 +308,7 @@ def test_the_port_of_a_server_that_is_alone_is_open_only_while_confluent_follows
         agent.run("nodedefine g1 deployment.apiarmed=once")
     with pytest.raises(ConnectionRefusedError):
         ask(plain, "g1")
-    wait_until(lambda: ask(followed.agent, "g1", "::1"), 60, "a key")
+    wait_until(lambda: ask(followed.agent, "g1", "::1"), "a key")
 
 
 @pytest.mark.takes(12)
@@ -316,14 +316,14 @@ def test_a_member_that_is_out_of_reach_or_without_quorum(new_site, short_leases)
     one, two = start_pair(new_site)
     one.run("nodedefine h1-h2 deployment.apiarmed=once")
     one.world.wire.between([one.host], [two.host], down=True)
-    key = wait_until(lambda: ask(one, "h1", timeout=1), 60, "a key for a node that waits as long as the installer")
+    key = wait_until(lambda: ask(one, "h1", timeout=1), "a key for a node that waits as long as the installer")
     assert key == stored(one, "h1", "crypted.selfapikey")
     assert one.world.etcd.get(one.world.key("barrier/mgt2"))
     one.world.cut_off(two)
     two.loses_quorum()
     with pytest.raises(socket.timeout):
         ask(two, "h2", timeout=1)
-    wait_until(lambda: re.search("apikey: h2 at .* while waiting: .*quorum", two.text), 30, "the reason in the log")
+    wait_until(lambda: re.search("apikey: h2 at .* while waiting: .*quorum", two.text), "the reason in the log")
     assert stored(one, "h2", "deployment.apiarmed") == "once"
 
 
@@ -337,7 +337,7 @@ def test_a_member_that_is_killed_during_the_barrier_leaves_the_node_armed(new_si
         with pytest.raises(Refused):
             handshake.read_answer()
     assert stored(two, "k1", "deployment.apiarmed") == "once"
-    key = wait_until(lambda: ask(two, "k1", timeout=1), 60, "a key from the other member")
+    key = wait_until(lambda: ask(two, "k1", timeout=1), "a key from the other member")
     assert key == stored(two, "k1", "crypted.selfapikey") and stored(two, "k1", "deployment.apiarmed") == ""
 
 
@@ -349,11 +349,11 @@ def test_a_rollback_outlasts_a_loss_of_quorum(new_site, short_leases):
     with lost_answer(one, "i1"):
         one.world.cut_off(one)
     # Whether the first attempt is sent in vain or refused at once depends on when the lease ends.
-    wait_until(lambda: "the answer was lost" in one.text, 60, "the first attempt")
-    wait_until(lambda: not one.world.etcd.get(one.world.key("active/mgt1")), 60, "the lease to end")
+    wait_until(lambda: "the answer was lost" in one.text, "the first attempt")
+    wait_until(lambda: not one.world.etcd.get(one.world.key("active/mgt1")), "the lease to end")
     holds_for(lambda: stored(one, "i1", "deployment.apiarmed") != "once", 6, "the node stays disarmed")
     one.world.reconnect(one)
-    wait_until(lambda: stored(one, "i1", "deployment.apiarmed") == "once", 60, "the rollback")
+    wait_until(lambda: stored(one, "i1", "deployment.apiarmed") == "once", "the rollback")
 
 
 def send_request(stack, member, name, **kwargs):
@@ -433,7 +433,7 @@ def test_2000_nodes_wait_and_other_writes_pass_them(new_site, short_leases):
                  for i in range(1, 2001)}
         assert two.on_nodes("nodelist", "q7").out == "q7\n"
         one.world.reconnect(two)
-        wait_until(two.is_active, 60, "mgt2 to be back")
+        wait_until(two.is_active, "mgt2 to be back")
         two.run("nodeattrib n1 location.u=1")
         keys = {name: node.read_answer() for name, node in nodes.items()}
     hashes = [k for k in one.world.etcd.list(one.world.key("nodes/q")) if k.key.endswith("/crypted.selfapikey")]

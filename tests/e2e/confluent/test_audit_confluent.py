@@ -33,7 +33,7 @@ def test_what_is_changed_through_confluent_is_not_by_root(following):
     assert changes(server)[-1].startswith("user alice by confluent on mgt2: created, ")
     assert "role=admin" in changes(server)[-1].lower()
     assert server.agent.history("removed") == ["removed: 1 node (w2) was removed by confluent on mgt2"]
-    server.agent.process.wait_for_line("audit: delete /nodes/w2, asked by confluent", 5)
+    server.agent.process.wait_for_line("audit: delete /nodes/w2, asked by confluent")
     assert not any(secret in server.agent.text + str(changes(server)) for secret in ("Secret12345", "$6$", "pbkdf2"))
 
 
@@ -81,7 +81,7 @@ def test_a_bridge_of_release_0_3_0_is_recognised(following):
     server.process("bridge").term()
     server.processes["bridge"] = start_bridge(old)
     server.log.append(server.processes["bridge"])
-    wait_until(lambda: server.control("write", SET, None, {"n2": {"info.note": "old"}}, False) is None, 60,
+    wait_until(lambda: server.control("write", SET, None, {"n2": {"info.note": "old"}}, False) is None,
                "confluent to write through that bridge")
     assert changes(server)[-1] == "n2 by confluent on mgt2: info.note"
 
@@ -104,7 +104,7 @@ def test_the_agent_adds_no_lines_to_the_audit_log_and_still_notices_a_hang(follo
     def lines(mark):
         """Confluent writes its log with a delay, but in order."""
         server.ask("retrieve", f"/{mark}")
-        wait_until(lambda: mark in audit.read_text(encoding="utf-8"), 60, "confluent to write its log")
+        wait_until(lambda: mark in audit.read_text(encoding="utf-8"), "confluent to write its log")
         return audit.read_text(encoding="utf-8").splitlines()
 
     def silent():
@@ -115,14 +115,14 @@ def test_the_agent_adds_no_lines_to_the_audit_log_and_still_notices_a_hang(follo
     server.agent.collective("check")
     # Three probes, and an inspection.
     with pytest.raises(Timeout):
-        wait_until(silent, 16, "an alarm that has no reason")
+        wait_until(silent, "an alarm that has no reason", deadline=16)
     assert lines("second")[before:-1] == []
     # Otherwise confluent 4 would be killed at about the time of the finding.
     assert server.agent.collective("pause").rc == 0
     server.processes["confluent"].stop()
     try:
-        wait_until(silent, 40, "the agent to notice the hang")
-        wait_until(lambda: "mgt1 can't drive hardware" in server.agent.collective("status").out, 30, "the finding")
+        wait_until(silent, "the agent to notice the hang")
+        wait_until(lambda: "mgt1 can't drive hardware" in server.agent.collective("status").out, "the finding")
     finally:
         server.processes["confluent"].cont()
     assert server.ask("retrieve", "/version")

@@ -13,10 +13,10 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.confluent import BMC_PASSWORD, BMC_USER
 from harness.confluent_machine import Room
 from harness.confluents import followers
-from harness.following import DEADLINE
 from harness.hosting import External
 from harness.paths import TOP
 from harness.released import use_released
@@ -67,7 +67,7 @@ def make(world, size):
         assert member.join(members[0], members[0].invite(member.title)).rc == 0
     world.settled(members)
     members[0].run("nodedefine n1,n1.1,n10")
-    wait_until(lambda: all("n10" in member.run("nodelist") for member in members), DEADLINE, "all to have the nodes")
+    wait_until(lambda: all("n10" in member.run("nodelist") for member in members), "all to have the nodes")
     return members
 
 
@@ -105,7 +105,7 @@ def test_each_member_prints_all_logs_in_order_of_time(members):
             "2023-11-14 23:13:50 mgt2: [connection by alice]\n"
             "2023-11-15 00:13:20 mgt1: oops\n"))
     assert log(mgt2, node="n1.1") == ["another", "node"]
-    mgt2.process.wait_for_line("audit: collective console_log", DEADLINE)
+    mgt2.process.wait_for_line("audit: collective console_log")
 
 
 def test_logs_of_one_second_are_in_the_order_of_rotation(members):
@@ -362,7 +362,7 @@ def test_reading_ends_with_the_command(members):
         command.stdout.readline()
         assert all(map(has_open_log, members))
         command.kill()
-    wait_until(lambda: not any(map(has_open_log, members)), DEADLINE, "the logs to be closed")
+    wait_until(lambda: not any(map(has_open_log, members)), "the logs to be closed")
 
 
 def test_members_that_cannot_be_asked_are_named(world):
@@ -372,7 +372,7 @@ def test_members_that_cannot_be_asked_are_named(world):
     with mgt1.spawn("console-log", "n1") as command:
         command.stdout.readline()
         assert mgt2.term() == 0
-        out, err = command.communicate(timeout=60)
+        out, err = command.communicate(timeout=EVENTUALLY)
     assert out.endswith("mgt1: here\n") and err.startswith("Warning: mgt2: the rest of its log is missing: ")
     answer = ask(mgt1, "-n", "1")
     assert (answer.rc, texts(answer)) == (1, ["here"])
@@ -420,12 +420,12 @@ def test_what_confluent_has_written_and_rotated(new_site):
 
     for server, rounds in zip(site.servers, (5, 2)):
         site.run(f"nodeattrib n1 collective.manager={server}")
-        wait_until(lambda s=server: is_logged_by(s), 120, f"{server} to log the console", every=1)
+        wait_until(lambda s=server: is_logged_by(s), f"{server} to log the console", every=1)
         for _ in range(rounds):
             line = f"line {len(expected)} " + "é" * 900
             site.confluents.serial.print(f"\x1b[1m{line}\x1b[0m")
             expected.append(f"{server}: {line}")
-            wait_until(lambda: expected[-1] in ask(agent, "-n", "3").out, DEADLINE, "the line", every=0.3)
+            wait_until(lambda: expected[-1] in ask(agent, "-n", "3").out, "the line", every=0.3)
         assert list(server.confluent.logs.glob("moved/consoles/n1.cbl.*"))
     for member in site.agents:
         answer = ask(member)
@@ -441,7 +441,7 @@ def test_a_single_server_under_systemd_reads_the_files_of_confluents_user():
         room.boot()
         server = room.servers["mgt1"]
         server.type("systemctl start confluent")
-        wait_until(lambda: server.login("nodelist")[0] == 0, 120, "confluent to answer", every=1)
+        wait_until(lambda: server.login("nodelist")[0] == 0, "confluent to answer", every=1)
         server.install_agent()
         server.type("/usr/bin/collective hardware enable --yes")
         server.type(f"nodedefine n1 console.method=ipmi bmc={room.bmc()} bmcuser={BMC_USER} bmcpass={BMC_PASSWORD}")
@@ -449,5 +449,5 @@ def test_a_single_server_under_systemd_reads_the_files_of_confluents_user():
         def is_logged():
             room.serial.print("last words")
             return "mgt1: last words" in server.type("/usr/bin/collective console-log n1 -n 3")
-        wait_until(is_logged, 120, "the line", every=1)
+        wait_until(is_logged, "the line", every=1)
         assert server.type("stat -c '%U %a' /var/log/confluent/consoles") == "confluent 700\n"

@@ -10,11 +10,11 @@ import struct
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.agent import AGENT
 from harness.confluent import CONFLUENT, is_older_than
 from harness.follower_link import Frames, spawn
-from harness.following import DEADLINE, start_bridge
+from harness.following import start_bridge
 from harness.wait import wait_until
 from harness.wire import TEXT, Session
 
@@ -92,8 +92,8 @@ def start(session):
 @contextlib.contextmanager
 def open_keyboard(manager):
     if CONFLUENT:
-        wait_until(lambda: "n2" in manager.state()["connected"], DEADLINE, "the BMC to answer", every=0.3)
-    with start(Session(manager.socket, DEADLINE)) as session:
+        wait_until(lambda: "n2" in manager.state()["connected"], "the BMC to answer", every=0.3)
+    with start(Session(manager.socket, EVENTUALLY)) as session:
         yield session
         session.send({"operation": "stop"})
 
@@ -106,9 +106,9 @@ def show_output(screens, manager, keyboard=None):
             def printed():
                 session.send(word.encode(), TEXT)
                 return all(screen.shows(word) for screen in screens)
-            wait_until(printed, DEADLINE, "output on all screens", every=0.3)
+            wait_until(printed, "output on all screens", every=0.3)
     else:
-        wait_until(lambda: all(screen.shows(f"n2 at {manager}") for screen in screens), DEADLINE, "a new session")
+        wait_until(lambda: all(screen.shows(f"n2 at {manager}") for screen in screens), "a new session")
     for screen in screens:
         assert manager.agent.program != AGENT or not screen.shows("not configured")
         screen.frames.clear()
@@ -119,15 +119,15 @@ def work(screens, manager):
         # A former session may echo until the bridge restores the method. Confluent then reconnects, and drops keys.
         manager.has("n2", "console.method", "ipmi")
     show_output(screens, manager)
-    wait_until(lambda: "n2" in manager.state()["consoles"], DEADLINE, "the console to be open")
+    wait_until(lambda: "n2" in manager.state()["consoles"], "the console to be open")
     for screen in screens:
         word = os.urandom(4).hex()
         screen.session.send(word.encode(), TEXT)
-        wait_until(lambda: screen.shows(word), DEADLINE, "the echo")
+        wait_until(lambda: screen.shows(word), "the echo")
 
 
 def are_interrupted(screens):
-    wait_until(lambda: all(INTERRUPTED in screen.frames for screen in screens), DEADLINE, "the state connecting")
+    wait_until(lambda: all(INTERRUPTED in screen.frames for screen in screens), "the state connecting")
 
 
 @pytest.fixture(scope="module", name="following")
@@ -217,7 +217,7 @@ def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following
         manager.has_consoles()
         # Before 3.12, a web console shows none of confluent's own messages.
         if not is_older_than(3, 12):
-            wait_until(lambda: screens[-1].shows("this console is suspended"), DEADLINE, "the explanation")
+            wait_until(lambda: screens[-1].shows("this console is suspended"), "the explanation")
     finally:
         manager.agent.cont()
     del manager.agent.config["hardware"]["grace"]

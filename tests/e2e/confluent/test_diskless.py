@@ -3,7 +3,7 @@
 import pytest
 
 from harness.confluent_machine import Room
-from harness.confluent_steps import DEADLINE, SIGN, enable, repeat
+from harness.confluent_steps import SIGN, enable, repeat
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
@@ -31,7 +31,7 @@ def join(head, server):
     def has_joined():
         token = head.type("collective invite -n sn1").strip()
         return [server.type(f"echo {token} | collective join mgt1 -i -")]
-    wait_until(has_joined, DEADLINE, "sn1 to join", every=2)
+    wait_until(has_joined, "sn1 to join", every=2)
 
 
 @pytest.mark.takes(120)

@@ -9,7 +9,7 @@ from harness.guard import Group, Guard
 from harness.standin import StandIn
 from harness.wait import holds_for, wait_until
 
-SOON = 15
+CLOSING = 15  # seconds in which a member without quorum ends the consoles of a fed program
 
 
 @pytest.fixture
@@ -40,7 +40,7 @@ def servers(world):
         group.remove()
 
 
-def has(world, title, names, deadline=SOON):
+def has(world, title, names):
     """Waits until the program behind that member has these nodes, complete; their attributes. Starts the program after
     a planned end, as systemd does."""
     program = world.hardware[title]
@@ -53,7 +53,7 @@ def has(world, title, names, deadline=SOON):
         assert sorted(known) == sorted(names), known
         assert all("location.rack" in about for about in known.values()), known
         return known
-    return wait_until(complete, deadline, f"the program of {title} to have {names}")
+    return wait_until(complete, f"the program of {title} to have {names}")
 
 
 def with_consoles(known):
@@ -63,7 +63,7 @@ def with_consoles(known):
 @pytest.mark.smoke
 def test_a_program_has_the_nodes_of_its_member_with_flat_attributes(servers, world):
     servers[0].run("nodegroupattrib rack secret.hardwaremanagementpassword=geheim")
-    wait_until(lambda: "secret.hardwaremanagementpassword" in world.hardware["mgt1"].nodes().get("n1", {}), SOON,
+    wait_until(lambda: "secret.hardwaremanagementpassword" in world.hardware["mgt1"].nodes().get("n1", {}),
                "the password to arrive")
     known = has(world, "mgt1", ["n1", "n2"])
     assert {key: known["n2"][key] for key in (
@@ -94,7 +94,7 @@ def test_a_failover_feeds_only_the_difference(servers, world):
     # The guard kills a program whose agent no longer renews the lease.
     world.hardware["mgt2"].process.expect_exit()
     servers[1].kill()
-    has(world, "mgt1", ["n1", "n2", "n3", "n4"], SOON + servers[1].ttl)
+    has(world, "mgt1", ["n1", "n2", "n3", "n4"])
     changed = [path for operation, path in world.hardware["mgt1"].asked()[before:] if operation == "create"]
     assert {name for path in changed for name in path.split()[-1].split(",")} == {"n3", "n4"}
 
@@ -102,40 +102,42 @@ def test_a_failover_feeds_only_the_difference(servers, world):
 def test_a_restart_of_either_program_ends_with_the_same_nodes(servers, world):
     program = world.hardware["mgt1"]
     has(world, "mgt1", ["n1", "n2"])
-    wait_until(lambda: servers[0].machines()["hardware"]["state"] == "fed", SOON, "the agent to say so")
+    wait_until(lambda: servers[0].machines()["hardware"]["state"] == "fed", "the agent to say so")
     before = len(program.asked())
     servers[0].restart()
-    wait_until(lambda: servers[0].machines()["hardware"]["state"] == "fed", SOON, "the agent to know them again")
+    wait_until(lambda: servers[0].machines()["hardware"]["state"] == "fed", "the agent to know them again")
     assert [operation for operation, _ in program.asked()[before:] if operation != "retrieve"] == []
     program.process.kill()
     has(world, "mgt1", ["n1", "n2"])
-    wait_until(lambda: with_consoles(program.nodes()) == ["n1", "n2"], SOON, "consoles")
+    wait_until(lambda: with_consoles(program.nodes()) == ["n1", "n2"], "consoles")
 
 
 @pytest.mark.usefixtures("short_leases")
 def test_without_quorum_power_stays_and_consoles_end(servers, world):
     has(world, "mgt1", ["n1", "n2"])
-    wait_until(lambda: with_consoles(world.hardware["mgt1"].nodes()) == ["n1", "n2"], SOON, "consoles")
+    wait_until(lambda: with_consoles(world.hardware["mgt1"].nodes()) == ["n1", "n2"], "consoles")
     program = world.hardware["mgt1"]
     program.process.expect_exit()
     servers[0].network("blackhole")
     servers[0].loses_quorum()
     # by the agent or by the guard, whoever is first
-    wait_until(lambda: not program.process.running or "shutdown /" in program.process.text, SOON, "all consoles to end")
-    wait_until(lambda: not with_consoles(has(world, "mgt1", ["n1", "n2"])), SOON, "the nodes without consoles")
+    wait_until(lambda: not program.process.running or "shutdown /" in program.process.text,
+               "all consoles to end", deadline=CLOSING)
+    wait_until(lambda: not with_consoles(has(world, "mgt1", ["n1", "n2"])),
+               "the nodes without consoles", deadline=CLOSING)
     with servers[0].session() as session:
         session.send({"operation": "retrieve", "path": "/nodes/n1/power/state"})
         assert session.receive() == {"state": {"value": "on"}}
         assert "stale" in session.receive()
     holds_for(lambda: not with_consoles(program.nodes()), 2, "there are no consoles")
     servers[0].network("pass")
-    wait_until(lambda: with_consoles(program.nodes()) == ["n1", "n2"], SOON + servers[0].ttl, "consoles again")
+    wait_until(lambda: with_consoles(program.nodes()) == ["n1", "n2"], "consoles again")
 
 
 def test_a_pinned_key_goes_to_the_next_manager(servers, world):
     has(world, "mgt1", ["n1", "n2"])
     pin = "pubkeys.tls_hardwaremanager"
     world.hardware["mgt1"].tell("n1", {pin: "sha512$abc"})
-    wait_until(lambda: "sha512$abc" in servers[1].run(f"nodeattrib n1 {pin}"), SOON, "the database to have the key")
+    wait_until(lambda: "sha512$abc" in servers[1].run(f"nodeattrib n1 {pin}"), "the database to have the key")
     servers[1].run("nodeattrib n1 collective.manager=mgt2")
-    wait_until(lambda: world.hardware["mgt2"].nodes().get("n1", {}).get(pin) == "sha512$abc", SOON, "mgt2 to have it")
+    wait_until(lambda: world.hardware["mgt2"].nodes().get("n1", {}).get(pin) == "sha512$abc", "mgt2 to have it")

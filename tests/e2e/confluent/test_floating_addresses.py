@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from harness.confluent_control import discover, node_uuid
-from harness.confluent_steps import DEADLINE, repeat
+from harness.confluent_steps import repeat
 from harness.firewall import rules
 from harness.installer import together
 from harness.keepalived import HEALTH
@@ -55,11 +55,11 @@ def wait_preferred(site):
     def at_home():
         return all(one.holds(floating(other)) == (one is other)
                    for one in site.servers.values() for other in site.servers.values())
-    wait_until(at_home, DEADLINE, "each server to hold its floating address", every=0.5)
+    wait_until(at_home, "each server to hold its floating address", every=0.5)
 
 
 def wait_finding(server, wanted, command="status"):
-    return wait_until(lambda: findings(server, command).get(wanted), DEADLINE, wanted, every=1)
+    return wait_until(lambda: findings(server, command).get(wanted), wanted, every=1)
 
 
 def relayed_offer(site, node, server):
@@ -121,7 +121,7 @@ def test_a_restart_of_a_service_costs_no_power_command(site):
         with Operator(mgt1, noderange):
             mgt2.type(f"systemctl stop {unit}")
             if unit != "collectived":
-                wait_until(lambda: not mgt2.holds(floating(mgt2)), DEADLINE, "the address to move", every=0.5)
+                wait_until(lambda: not mgt2.holds(floating(mgt2)), "the address to move", every=0.5)
             mgt2.type(f"systemctl start {unit}")
             wait_preferred(site)
         repeat(mgt2, "nodepower compute")
@@ -134,7 +134,7 @@ def test_nodes_finish_through_a_power_failure_of_their_server(site, name):
     mgt1, lost = site.servers["mgt1"], site.servers[name]
     first, second, _, routed = site.nodes
     mgt1.type(f"nodeattrib n4 id.uuid={node_uuid('n4')} && nodedeploy n4 -n el -p")
-    wait_until(lambda: relayed_offer(site, routed, lost), DEADLINE, "an offer through the relay")
+    wait_until(lambda: relayed_offer(site, routed, lost), "an offer through the relay")
     assert together(lambda node: begin(node, lost), site.nodes) == [lost] * 4
     assert {node.configured("deploy_server") for node in site.nodes} == {floating(lost)}
     assert [node.configured("ipv4_method") for node in site.nodes] == ["static", "static", "dhcp", "static"]
@@ -163,9 +163,9 @@ def test_the_health_script_is_true_without_the_agent(site):
                           '-H "CONFLUENT_APIKEY: $(cat /etc/confluent/confluent.apikey)"')[0] == 0
     mgt2.type("systemctl stop collectived")
     assert serves() and mgt2.login(HEALTH)[0] == 0
-    wait_until(lambda: not serves(), DEADLINE, "confluent to refuse the node", every=1)
+    wait_until(lambda: not serves(), "confluent to refuse the node", every=1)
     assert mgt2.login(HEALTH)[0] != 0
-    wait_until(lambda: not mgt2.holds(floating(mgt2)), DEADLINE, "the address to move", every=0.5)
+    wait_until(lambda: not mgt2.holds(floating(mgt2)), "the address to move", every=0.5)
     assert "has not answered" in mgt2.login(f"rm /run/collective-serves-nodes; {HEALTH}")[2]
     mgt2.type("systemctl start collectived")
     wait_preferred(site)
@@ -247,13 +247,13 @@ def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
     for server in servers:
         ip(server.host, f"address delete {server.address}/16 dev lan")
     together(lambda server: server.type("systemctl enable --now keepalived"), servers)
-    wait_until(lambda: all(one.holds(one.address) for one in servers), DEADLINE, "the addresses", every=0.5)
+    wait_until(lambda: all(one.holds(one.address) for one in servers), "the addresses", every=0.5)
     assert wait_finding(mgt1, "floating_only")["level"] == "notice"
     settle(mgt1)
     repeat(mgt1, "collective check")
 
     mgt2.type("systemctl stop confluent")
-    wait_until(lambda: not mgt2.holds(mgt2.address), DEADLINE, "the address to move", every=0.1)
+    wait_until(lambda: not mgt2.holds(mgt2.address), "the address to move", every=0.1)
     # Unlike NFS, sshfs fails a waiting request when the next holder of the address resets its connection. systemd then
     # starts confluent again.
     mgt2.type("systemctl start --no-block confluent")
@@ -279,10 +279,10 @@ def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
             server.type(for_server(server, line))
         server.power_off()
         booted = former.power_on(server.name)
-        wait_until(lambda s=booted: s.holds(s.address), DEADLINE, "the address to return", every=0.5)
+        wait_until(lambda s=booted: s.holds(s.address), "the address to return", every=0.5)
         repeat(booted, "collective status --wait --timeout 60")
     mgt1, mgt2, _ = former.servers.values()
-    wait_until(lambda: not findings(mgt1), DEADLINE, "the notice to end", every=1)
+    wait_until(lambda: not findings(mgt1), "the notice to end", every=1)
     repeat(mgt1, "collective check && nodepower compute")
     node = former.nodes[0]
     mgt1.type("nodedeploy n1 -n el -p")

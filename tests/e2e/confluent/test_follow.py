@@ -11,12 +11,13 @@ import sys
 import msgpack
 import pytest
 
+from harness import EVENTUALLY
 from harness.confluent import CONFLUENT, answers_in_upper_case, is_older_than
 from harness.confluents import StandIns
 from harness.follower import crypt
 from harness.follower_database import VERSIONS, recorded
 from harness.follower_link import LENGTH, sized
-from harness.following import DEADLINE, make_certificate
+from harness.following import make_certificate
 from harness.installer import STEPS, Installer, arm, meanwhile, together
 from harness.process import Process
 from harness.wait import wait_until
@@ -95,7 +96,7 @@ def test_each_confluent_has_all_nodes_its_own_key_and_the_uuid_of_the_site(follo
 def test_each_member_knows_the_version_of_each_confluent(following):
     wanted = [server.version for server in following.servers]
     for server in following.servers:
-        wait_until(lambda s=server: [row["confluent"] for row in s.agent.ask("status")["members"]] == wanted, 30,
+        wait_until(lambda s=server: [row["confluent"] for row in s.agent.ask("status")["members"]] == wanted,
                    f"{server} to know the versions")
 
 
@@ -106,7 +107,7 @@ def test_a_call_that_confluent_drops_is_noticed_and_repeated(stand_ins, stand_in
     note = f"dropped by {server}"
     server.control("drop", note)
     following.run("nodeattrib n1-n3", f"info.note={note}")
-    server.process("confluent").wait_for_line("dropped _rpc_set_node_attributes", DEADLINE)
+    server.process("confluent").wait_for_line("dropped _rpc_set_node_attributes")
     for node in ("n1", "n2", "n3"):
         server.has(node, "info.note", note)
     assert loads(following) == before
@@ -122,7 +123,7 @@ def test_what_changes_during_a_load_arrives_after_it(stand_ins, stand_in):
     server.has_consoles("moved", "removed", *own)
     server.control("hold_load", True)
     server.control("disconnect")
-    wait_until(lambda: server.state()["loading"], DEADLINE, "the load to begin")
+    wait_until(lambda: server.state()["loading"], "the load to begin")
     following.run(f"nodeattrib moved collective.manager={other}")
     following.run("noderemove removed")
     server.control("hold_load", False)
@@ -236,7 +237,7 @@ def test_hostile_messages_cost_no_more_than_the_connection(stand_ins):
         loaded = server.state()["loads"]
         probe = sized(msgpack.packb({"function": SET, "args": [None, {"n1": {"info.note": case}}, False], "xid": ""}))
         wait_until(lambda: server.state()["loads"] > loaded or server.control("send", probe.hex()) or
-                   server.value("n1", "info.note") == case, DEADLINE, f"confluent to follow after {case}", every=0.1)
+                   server.value("n1", "info.note") == case, f"confluent to follow after {case}", every=0.1)
         following.serving([server])
         assert bridge.running, case
 
@@ -303,7 +304,7 @@ def test_remote_commands_of_one_address_are_limited_and_no_session_ends(followin
                 assert crowd.enter_context(server.connect()).receive()
         assert waiting == 128
         assert len(session.ask("retrieve", "/noderange/n1-n3/power/state")) == 3
-    wait_until(lambda: server.log_in("alice", "first"), DEADLINE, "a login after the crowd has left").close()
+    wait_until(lambda: server.log_in("alice", "first"), "a login after the crowd has left").close()
     assert server.control("replay", "delete user", {}) is None
 
 
@@ -321,12 +322,12 @@ def test_power_reaches_the_manager_from_every_agent_and_confluent(following):
 def test_a_console_reaches_the_manager_from_every_agent_and_confluent(following):
     for path in [path for one in following.servers for path in (one.socket, one.agent.socket)]:
         for number, manager in enumerate(following.servers, 1):
-            wait_until(lambda: f"n{number}" in manager.state()["consoles"], DEADLINE, "the console to be open")
-            with Session(path, DEADLINE) as session:
+            wait_until(lambda: f"n{number}" in manager.state()["consoles"], "the console to be open")
+            with Session(path, EVENTUALLY) as session:
                 session.send({"operation": "start", "path": f"/nodes/n{number}/console/session"})
                 assert session.receive() == {"started": 1}
                 if manager.confluent:
-                    wait_until(lambda: f"n{number}" in manager.state()["connected"], DEADLINE, "the BMC to answer")
+                    wait_until(lambda: f"n{number}" in manager.state()["connected"], "the BMC to answer")
                     assert answers_in_upper_case(session)
                     continue
                 assert session.receive() == f"n{number} at {manager}\r\n"
@@ -458,7 +459,7 @@ def test_a_restart_of_the_agent_causes_no_load_and_loses_no_write(following, end
 
     with meanwhile(write):
         try:
-            wait_until(lambda: second.state()["open_writes"], DEADLINE, "the write to be open")
+            wait_until(lambda: second.state()["open_writes"], "the write to be open")
             first.agent.run(f"nodeattrib n1 info.note={end}")
             assert second.state()["consoles"] == ["n2"]
         finally:
@@ -474,7 +475,7 @@ def test_the_deadline_of_the_last_run_does_not_end_a_confluent_that_starts(follo
     """The sequence of `hardware enable`, and of `systemctl restart collectived confluent`."""
     server = following.servers[1]
     deadline = server.guard.deadline
-    wait_until(deadline, DEADLINE, "the guard to be armed")
+    wait_until(deadline, "the guard to be armed")
     assert server.agent.process.term() == 0
     server.process("confluent").kill()
     left = deadline()
@@ -482,9 +483,9 @@ def test_the_deadline_of_the_last_run_does_not_end_a_confluent_that_starts(follo
     try:
         server.group.add(starting)
         server.agent.start()
-        wait_until(lambda: not 0 < deadline() <= left, DEADLINE, "the deadline to be gone or later")
+        wait_until(lambda: not 0 < deadline() <= left, "the deadline to be gone or later")
         assert starting.running
     finally:
         starting.kill()
     following.heal()
-    wait_until(deadline, DEADLINE, "the guard to be armed again")
+    wait_until(deadline, "the guard to be armed again")

@@ -7,7 +7,6 @@ import pytest
 
 from harness.confluents import StandIns
 from harness.findings import wait_finding, wait_no_finding
-from harness.following import DEADLINE
 from harness.installer import Installer, arm, meanwhile
 from harness.wait import wait_until
 
@@ -37,11 +36,10 @@ def test_installers_and_own_writes_pass_the_loop_which_slows_down_and_is_a_findi
     began = time.monotonic()
     with meanwhile(loop):
         try:
-            wait_until(lambda: rows, DEADLINE, "the first write")
-            wait_until(lambda: node.step("key", fast), DEADLINE, "the key")
+            wait_until(lambda: rows, "the first write")
+            wait_until(lambda: node.step("key", fast), "the key")
             # on a busy machine a member's cache may be stale for a moment, and its confluent then answers 500
-            assert wait_until(lambda: {node.ask(slow, "request", node.key, "staged")} - {500}, DEADLINE,
-                              "an answer") == {200}
+            assert wait_until(lambda: {node.ask(slow, "request", node.key, "staged")} - {500}, "an answer") == {200}
             assert slow.control("write", "_rpc_master_set_node_attributes", None, {"n1": {"info.note": "own"}},
                                 False) is None
             state = slow.state()["nodes"]

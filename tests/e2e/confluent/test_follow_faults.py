@@ -7,7 +7,6 @@ import time
 import pytest
 
 from harness.follower import crypt
-from harness.following import DEADLINE
 from harness.installer import NO_WAIT, STEPS, Installer, arm, meanwhile, together
 from harness.networks import Namespaces
 from harness.wait import wait_until
@@ -40,7 +39,7 @@ def holders(servers, node):
 
 def next_holders(servers, node):
     """Waits for one. A new manager also reconnects the console a few seconds after the former one has closed it."""
-    return wait_until(lambda: holders(servers, node), DEADLINE, f"a member to have the console of {node}")
+    return wait_until(lambda: holders(servers, node), f"a member to have the console of {node}")
 
 
 @pytest.mark.takes(20)
@@ -59,7 +58,7 @@ def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
     assert "quorum" in second.control("write", "_rpc_master_del_nodes", None, ["q1"])[1]
     assert node.step("staged", third)
     second.agent.network("pass")
-    wait_until(lambda: node.check(second) or node.step("deploycfg", second), DEADLINE, "mgt2 to serve the node")
+    wait_until(lambda: node.check(second) or node.step("deploycfg", second), "mgt2 to serve the node")
     assert not node.step("offer", second) and node.step("complete", second)
     assert len(next_holders(following.servers, "n2")) == 1
     following.run("noderemove q1")
@@ -112,8 +111,7 @@ def declare_losses(following, request):
 
 def carry_out(node, step, servers):
     """At the first server that takes it."""
-    wait_until(lambda: any(node.step(step, server) for server in servers), HANG + DEADLINE,
-               f"{step} of {node.name}")
+    wait_until(lambda: any(node.step(step, server) for server in servers), f"{step} of {node.name}")
 
 
 @pytest.mark.takes(20)
@@ -159,7 +157,7 @@ def test_no_node_is_stuck_or_installed_twice(following, fault):
     for node in nodes:
         assert node.step("deploycfg", victim)
         assert [server.value(node.name, "deployment.profile") for server in following.servers] == ["tiny"] * 3
-    wait_until(lambda: holders(following.servers, "n2") == [first.value("n2", "collective.manager")], DEADLINE,
+    wait_until(lambda: holders(following.servers, "n2") == [first.value("n2", "collective.manager")],
                "the manager alone to have the console")
     following.run(f"noderemove {prefix}[0:{len(STEPS) - 1}]")
 
@@ -180,7 +178,8 @@ def test_a_confluent_that_has_hung_gives_no_401_to_a_request_that_has_waited(fol
                 assert status() != 401
         except ConnectionError:
             # a process that is killed closes its sockets before it can be reaped
-            wait_until(lambda: not hung.running, 5, "the confluent that refuses connections to end")
+            # It has to be dying already: the guard would end it later in any case.
+            wait_until(lambda: not hung.running, "the confluent that refuses connections to end", deadline=5)
     following.run("noderemove waiting")
 
 
@@ -200,13 +199,13 @@ def test_nodes_stay_armed_while_a_confluent_that_serves_lacks_their_keys(followi
         victim.process(name).stop()
     try:
         assert together(lambda ask: ask(), [lambda: node.step("key", first, NO_WAIT), register]) == [False, 500]
-        wait_until(lambda: following.stored("late", "deployment.apiarmed") == "once", DEADLINE, "the node to be armed")
+        wait_until(lambda: following.stored("late", "deployment.apiarmed") == "once", "the node to be armed")
         assert following.stored("image", "secret.selfapiarmtoken")
     finally:
         # The guard finds that its deadline has passed. A confluent that went on could serve once more before that.
         with victim.may_lose("confluent"):
             victim.process("guard").cont()
-            wait_until(lambda: victim.process("confluent").dead, HANG + DEADLINE, "the guard to kill confluent")
+            wait_until(lambda: victim.process("confluent").dead, "the guard to kill confluent")
             following.heal()
     assert node.step("key", first) and register() == 200
     assert all(one.step("deploycfg", server) for one in (node, image) for server in following.servers)

@@ -3,7 +3,6 @@
 import pytest
 
 from harness.confluents import StandIns
-from harness.following import DEADLINE
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.confluent
@@ -18,7 +17,7 @@ def test_a_refused_load_is_reported_and_the_nodes_follow_by_calls(new_site, each
     server.has("n1", "location.height", "2")
     server.control("forget_attribute", "location.height")
     server.control("disconnect")
-    server.process("bridge").wait_for_line("confluent has failed to load the database", DEADLINE)
+    server.process("bridge").wait_for_line("confluent has failed to load the database")
     site.serving()
     server.has("n1", "location.room", "a")
     assert server.value("n1", "location.height") is None
@@ -32,7 +31,7 @@ def test_a_confluent_that_refuses_every_load_is_out_of_service_until_it_takes_on
     (server,) = site.servers
     server.control("refuse_loads", True)
     server.control("disconnect")
-    wait_until(lambda: "it refuses the database even without nodes" in server.agent.collective("status").out, DEADLINE,
+    wait_until(lambda: "it refuses the database even without nodes" in server.agent.collective("status").out,
                "the finding")
     server.control("refuse_loads", False)
     site.heal()

@@ -5,7 +5,6 @@ import os
 import pytest
 
 from harness import released
-from harness.following import DEADLINE
 from harness.installer import STEPS, Installer, arm
 from harness.standin import StandIn
 from harness.wait import wait_until
@@ -28,11 +27,11 @@ def install_beside(site, agent, program):
     server = site.servers[0]
     site.settled([server.agent, agent])
     arm(site, "n2", "collective.manager=mgt2", "hardwaremanagement.method=ipmi", servers=[server])
-    wait_until(lambda: list(program.nodes()) == ["n2"], DEADLINE, "the program to be fed")
+    wait_until(lambda: list(program.nodes()) == ["n2"], "the program to be fed")
     node = Installer("n2", server.state()["uuid"])
     for step in STEPS:
         assert node.step(step, server, site.ttl / 2), step
-    wait_until(lambda: "tiny" in agent.run("nodeattrib n2 deployment.profile"), DEADLINE, "mgt2 to know the profile")
+    wait_until(lambda: "tiny" in agent.run("nodeattrib n2 deployment.profile"), "mgt2 to know the profile")
     for one in (server.agent, agent):
         assert one.request("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
         assert one.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
@@ -62,7 +61,7 @@ def test_a_fed_manager_drives_the_outlets_and_bays_of_its_nodes(following):
     following.run("nodedefine box collective.manager=mgt3")
     following.run("nodedefine n2 collective.manager=mgt2 power.pdu=box enclosure.manager=box enclosure.bay=1")
     program = following.fed[0]
-    wait_until(lambda: set(program.nodes()) == {"n2", "box"}, DEADLINE, "the program to be fed")
+    wait_until(lambda: set(program.nodes()) == {"n2", "box"}, "the program to be fed")
     for path in ("/nodes/n2/power/inlets/all", "/nodes/n2/power/reseat"):
         answer = following.servers[0].agent.request("retrieve", path)
         assert ("retrieve", path) in program.asked(), answer
@@ -74,6 +73,6 @@ def test_a_confluent_with_an_unknown_protocol_is_reported_and_can_be_fed(followi
     following.fed.append(StandIn(server.socket, "--protocol", "v5"))
     server.revive(["bridge", "agent"])
     following.join(server.agent)
-    server.agent.process.wait_for_line("repeat collective hardware enable, so that the agent sends it", DEADLINE)
+    server.agent.process.wait_for_line("repeat collective hardware enable, so that the agent sends it")
     os.remove(server.agent.path("confluent-master.key"))
     install_beside(following, server.agent.restart(), following.fed[0])

@@ -6,7 +6,6 @@ import pytest
 
 from harness import released, shipped
 from harness.findings import wait_finding, wait_no_finding
-from harness.following import DEADLINE
 from harness.guard import boottime
 from harness.wait import holds_for, wait_until
 
@@ -41,7 +40,7 @@ def permit(server):
 
 
 def reaches(server, state):
-    wait_until(lambda: permit(server) == state, DEADLINE, f"{server} to be {state}")
+    wait_until(lambda: permit(server) == state, f"{server} to be {state}")
 
 
 def has_console(server):
@@ -69,7 +68,7 @@ def test_a_member_that_is_cut_off_keeps_its_consoles_during_a_pause_and_resume_n
     with shipped.cut(site, server):
         reaches(server, "holding")
         holds_for(lambda: has_console(server), GRACE + 2, "the console is open")
-        wait_until(lambda: first.agent.raw_show()["offline"] == ["mgt2"], DEADLINE, "mgt2 to be offline")
+        wait_until(lambda: first.agent.raw_show()["offline"] == ["mgt2"], "mgt2 to be offline")
         answer = first.agent.collective("resume")
         assert answer.out == "Automatic moves are resumed\n" and "mgt2 is offline" in answer.err, answer
 
@@ -82,7 +81,7 @@ def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
         server.has_consoles()
         assert boottime() - began > GRACE
         reaches(server, "closed")
-        wait_until(lambda: server.guard.deadline() == 0, DEADLINE, "the guard to be disarmed")
+        wait_until(lambda: server.guard.deadline() == 0, "the guard to be disarmed")
         assert "suspended" in server.value("n2", "console.method")
         assert server.agent.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
 
@@ -93,7 +92,7 @@ def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_ha
     with shipped.stalled("agent", server):
         assert server.guard.deadline() > boottime()
         server.has_consoles()
-        wait_until(lambda: server.guard.deadline() == 0, DEADLINE, "the guard to be disarmed")
+        wait_until(lambda: server.guard.deadline() == 0, "the guard to be disarmed")
 
 
 @pytest.mark.takes(25)
@@ -125,13 +124,13 @@ def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site
 def test_history_says_why_a_confluent_that_hung_during_a_deployment_was_killed(site):
     server = site.servers[1]
     server.agent.run("nodeattrib probe deployment.apiarmed=once")
-    wait_until(lambda: server.guard.deadline() < boottime() + site.ttl + GRACE, DEADLINE, "the earlier deadline")
+    wait_until(lambda: server.guard.deadline() < boottime() + site.ttl + GRACE, "the earlier deadline")
     hung = server.process("confluent")
     hung.expected_exit = True
     hung.stop()
     with shipped.stalled("agent", server):
-        wait_until(lambda: not hung.running, DEADLINE, "the guard to kill confluent")
+        wait_until(lambda: not hung.running, "the guard to kill confluent")
     server.start("confluent")
     entry = "mgt2 killed its confluent: this member's lease was not renewed in time"
-    wait_until(lambda: entry in server.agent.collective("history").out, DEADLINE, "the entry of history")
+    wait_until(lambda: entry in server.agent.collective("history").out, "the entry of history")
     server.agent.run("nodeattrib probe -c deployment.apiarmed")

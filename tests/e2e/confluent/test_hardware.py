@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.conversations import COMMANDS
 from harness.hardware import managed, states, with_programs
 from harness.hosting import External
@@ -44,7 +45,7 @@ def test_a_change_is_carried_out_by_the_manager_and_logged_there(servers):
         assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "off"}}]
         session.ask("update", "/noderange/n1-n2/power/state", {"state": "on"})
     line = "update /noderange/n1-n2/power/state (state=off), asked by root (uid 0 pid "
-    servers[2].process.wait_for_line(line, 5)
+    servers[2].process.wait_for_line(line)
     assert "power/state" not in servers[0].text + servers[1].text
 
 
@@ -72,7 +73,7 @@ def test_a_console_goes_both_ways_through_its_manager(servers):
 def test_a_console_takes_more_than_any_window(servers):
     """What is pasted comes back whole, though nobody reads while it is typed."""
     piece = b"x" * 60000
-    with servers[2].session(timeout=30) as session:
+    with servers[2].session(timeout=EVENTUALLY) as session:
         session.send({"operation": "start", "path": "/nodes/n1/console/session", "parameters": {}})
         session.receive()
         session.receive()
@@ -83,7 +84,7 @@ def test_a_console_takes_more_than_any_window(servers):
 
 
 def test_long_answers_reach_a_client_that_reads_late(servers):
-    with servers[2].session(timeout=30) as session, servers[2].session() as other:
+    with servers[2].session(timeout=EVENTUALLY) as session, servers[2].session() as other:
         session.send({"operation": "retrieve", "path": "/noderange/n1-n6/events/hardware/log"})
         assert other.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
         found = states(session.answer())
@@ -96,7 +97,7 @@ def test_a_passed_file_reaches_the_program_of_the_manager(servers, tmp_path, siz
     path = tmp_path / "fw.bin"
     path.write_bytes(os.urandom(size))
     digest = hashlib.sha256(path.read_bytes()).hexdigest()
-    with servers[0].session(timeout=30) as session, open(path, "rb") as f:
+    with servers[0].session(timeout=EVENTUALLY) as session, open(path, "rb") as f:
         session.send_descriptor({"filename": str(path), "mode": "rb"}, f.fileno())
         for node in ("n1", "n3"):
             frames = session.ask("create", f"/nodes/{node}/inventory/firmware/updates/active",
@@ -122,8 +123,8 @@ def test_a_client_that_goes_away_while_its_file_is_sent_leaves_nothing(servers, 
         session.send_descriptor({"filename": str(path), "mode": "rb"}, f.fileno())
         session.send({"operation": "create", "path": "/nodes/n3/media/uploads",
                       "parameters": {"filename": str(path)}})
-        wait_until(lambda: deleted_files(servers[1]), 10, "the file to arrive at mgt2")
-    wait_until(lambda: not deleted_files(servers[1]), 10, "mgt2 to drop the file")
+        wait_until(lambda: deleted_files(servers[1]), "the file to arrive at mgt2")
+    wait_until(lambda: not deleted_files(servers[1]), "mgt2 to drop the file")
 
 
 def test_clients_that_go_away_at_any_moment_leave_nothing(servers, tmp_path):
@@ -147,7 +148,7 @@ def test_clients_that_go_away_at_any_moment_leave_nothing(servers, tmp_path):
                 session.send(request)
             time.sleep(chance.choice([0, 0, 0.002, 0.01, 0.05]))
     for member, count in zip(servers, before):
-        wait_until(lambda m=member, c=count: descriptors(m) <= c, 20, f"{member.title} to close what it had open")
+        wait_until(lambda m=member, c=count: descriptors(m) <= c, f"{member.title} to close what it had open")
         with member.session() as session:
             assert len(session.ask("retrieve", "/noderange/n1-n6/power/state")) == 6
 

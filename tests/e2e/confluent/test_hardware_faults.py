@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hardware import managed, states, with_programs
 from harness.hosting import External
 from harness.networks import Namespaces
@@ -51,7 +52,7 @@ def test_each_of_1000_nodes_is_answered_once(start, fault, amid):
     members, managers = start("--pace", "0.003")
     world = members[0].world
     frames = []
-    with members[0].session(timeout=40) as session:
+    with members[0].session(timeout=EVENTUALLY) as session:
         if not amid:
             FAULTS[fault](world, members)
         session.send({"operation": "retrieve", "path": f"/noderange/n1-n{COUNT}/power/state"})
@@ -81,12 +82,12 @@ def test_a_console_comes_back_after_its_manager_was_lost(world):
     """As confluent's nodeconsole does it: it connects again once, and waits."""
     members = with_programs(world, "--any")
     managed(members, 3)
-    with members[2].session(timeout=30) as session:
+    with members[2].session(timeout=EVENTUALLY) as session:
         assert world.hardware["mgt1"].path in console(session)
         members[0].kill()
         with pytest.raises(Closed):
             session.receive()
-    with members[2].session(timeout=30) as session:
+    with members[2].session(timeout=EVENTUALLY) as session:
         began = time.monotonic()
         assert world.hardware["mgt1"].path not in console(session)
         world.seen(f"the console was back after {time.monotonic() - began:.1f} s")
@@ -118,7 +119,7 @@ def test_an_agent_stops_with_a_console_and_a_watch_open(world, limit):
     """Open requests have 3 seconds to be answered. These two are ended."""
     members = with_programs(world, "--any")
     managed(members, 3)
-    with members[1].spawn("watch") as watch, members[1].session(timeout=30) as session:
+    with members[1].spawn("watch") as watch, members[1].session(timeout=EVENTUALLY) as session:
         assert watch.stdout.readline()
         console(session)
         began = time.monotonic()
@@ -127,7 +128,7 @@ def test_an_agent_stops_with_a_console_and_a_watch_open(world, limit):
         watch.kill()
         with pytest.raises(Closed):
             session.receive()
-    wait_until(lambda: "start /nodes/n1/console/session (skipreplay), asked by root" in members[1].text, 5,
+    wait_until(lambda: "start /nodes/n1/console/session (skipreplay), asked by root" in members[1].text,
                "mgt2 to log the console")
     for program in world.hardware.values():
         program.process.kill()

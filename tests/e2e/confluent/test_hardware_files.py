@@ -7,6 +7,7 @@ import tempfile
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hardware import managed, states, with_programs
 from harness.hosting import External
 from harness.wait import wait_until
@@ -52,7 +53,7 @@ def updated(nodes):
 
 
 def test_each_node_gets_its_own_file(servers):
-    with servers[0].session(timeout=60) as session:
+    with servers[0].session(timeout=EVENTUALLY) as session:
         with stopped(servers[0].process):  # so that the agent finds many descriptors at once
             pass_files(session, NODES[:30])
         pass_files(session, NODES[30:])
@@ -62,7 +63,7 @@ def test_each_node_gets_its_own_file(servers):
 
 def test_commands_that_run_together_wait_for_their_turn(servers):
     with contextlib.ExitStack() as stack:
-        sessions = [stack.enter_context(servers[0].session(timeout=60)) for _ in range(5)]
+        sessions = [stack.enter_context(servers[0].session(timeout=EVENTUALLY)) for _ in range(5)]
         for session in sessions:
             pass_files(session, OF_MGT2)
         for session in sessions:
@@ -72,7 +73,7 @@ def test_commands_that_run_together_wait_for_their_turn(servers):
 
 
 def test_a_file_that_can_not_be_read_fails_only_its_node(servers):
-    with servers[0].session(timeout=60) as session, open("/dev/zero", "rb") as f:
+    with servers[0].session(timeout=EVENTUALLY) as session, open("/dev/zero", "rb") as f:
         pass_files(session, OF_MGT2)
         session.send_descriptor({"filename": "/fw/n51.bin", "mode": "rb"}, f.fileno())
         update(session, OF_MGT2)
@@ -86,7 +87,7 @@ def test_beyond_the_limit_of_files_each_node_without_one_has_an_error(servers):
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (290, limits[1]))
     try:
-        with servers[0].session(timeout=60) as session:
+        with servers[0].session(timeout=EVENTUALLY) as session:
             pass_files(session, NODES)
             update(session, NODES[:7])
             found = states(session.answer())
@@ -101,11 +102,11 @@ def test_a_request_takes_few_streams_and_names_all_nodes_of_a_lost_manager(serve
     def streams():
         return servers[0].raw_show(True)["channel"]["streams"]
     program = servers[0].world.hardware["mgt2"]
-    with servers[0].session(timeout=60) as session:
+    with servers[0].session(timeout=EVENTUALLY) as session:
         pass_files(session, OF_MGT2)
         program.process.stop()
         update(session, OF_MGT2)
-        wait_until(lambda: streams() == 8, 10, "the request to have 8 streams")
+        wait_until(lambda: streams() == 8, "the request to have 8 streams")
         program.process.kill()
         found = states(session.answer())
     program.start()

@@ -9,10 +9,10 @@ import threading
 
 import pytest
 
-from harness import shipped
+from harness import EVENTUALLY, shipped
 from harness.confluent import CONFLUENT, CONTROLLER_COMMANDS
 from harness.follower_link import tls_context
-from harness.following import DEADLINE, make_certificate
+from harness.following import make_certificate
 from harness.hardware import managed, states, with_programs
 from harness.hosting import External
 from harness.reader import as_reader
@@ -31,7 +31,7 @@ main_sdr_add 0x20 {" ".join(map(hex, RECORD))}
 
 
 def socket_here(agent):
-    return wait_until(lambda: agent.collective("on", "--here", "printenv", "CONFLUENT_HOST").out.strip(), DEADLINE,
+    return wait_until(lambda: agent.collective("on", "--here", "printenv", "CONFLUENT_HOST").out.strip(),
                       "the socket for --here")
 
 
@@ -92,7 +92,7 @@ def test_outlets_and_bays_need_no_manager_of_the_node(new_site, each_etcd):
         assert not site.stored("pdu1", "pubkeys.tls_hardwaremanager")
         answer = mgt2.tool("nodepower", "sw1", "pdu_off")
         assert (answer.out, pdu.state) == ("sw1: default: off\n", "off"), answer
-        wait_until(lambda: '"site"' in getattr(site.etcd.get(site.key("status/mgt2")), "value", ""), DEADLINE,
+        wait_until(lambda: '"site"' in getattr(site.etcd.get(site.key("status/mgt2")), "value", ""),
                    "mgt2 to share that its confluent follows")
         site.serving()
         mgt2.agent.kill()
@@ -114,8 +114,8 @@ def test_one_server_of_three_after_a_power_cut(new_site, monkeypatch):
     with shipped.without_power(site, mgt2), shipped.without_power(site, mgt3):
         with shipped.without_power(site, mgt1):
             pass
-        wait_until(lambda: mgt1.ask("retrieve", "/version"), DEADLINE, "confluent to listen")
-        with Session(socket_here(mgt1.agent), 3 * DEADLINE) as session:
+        wait_until(lambda: mgt1.ask("retrieve", "/version"), "confluent to listen")
+        with Session(socket_here(mgt1.agent), EVENTUALLY) as session:
             if CONFLUENT and mgt1.version == "4.0.0":
                 # The manual advises this, because that version can hang if its first logins to BMCs overlap.
                 assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
@@ -145,9 +145,9 @@ def test_nodes_are_borrowed_without_their_consoles_and_given_back(new_site, each
     site.run("nodedefine loose", *site.confluents.bmc("loose"))
     path = socket_here(mgt1.agent)
     for _ in range(5):
-        with Session(path, DEADLINE) as session:
+        with Session(path, EVENTUALLY) as session:
             assert session.ask("retrieve", "/nodes/loose/power/state") == [{"state": {"value": "on"}}]
-    with Session(path, DEADLINE) as session:
+    with Session(path, EVENTUALLY) as session:
         assert session.ask("update", "/nodes/n2/power/state", {"state": "off"})[0]["state"] == OFF["state"]
         mgt1.has("loose", "collective.manager", None)
         assert mgt1.value("n2", "collective.manager") == "mgt1"
@@ -179,13 +179,13 @@ def make_fed(shared_site):
 def test_a_program_that_is_fed_borrows_too_and_requests_are_audited(fed):
     with Session(fed.world.hardware["mgt1"].path) as program:
         for _ in range(5):
-            with Session(socket_here(fed), DEADLINE) as session:
+            with Session(socket_here(fed), EVENTUALLY) as session:
                 assert session.ask("update", "/noderange/n2/nodes/n2/power/state", {"state": "off"}) == [OFF]
                 assert session.ask("retrieve", "/nodes/n2/power/state") == [OFF]
                 assert program.ask("retrieve", "/nodes/n2/power/state") == [OFF]
-        wait_until(lambda: "n2" not in str(program.ask("retrieve", "/nodes/")), DEADLINE, "n2 to be given back")
+        wait_until(lambda: "n2" not in str(program.ask("retrieve", "/nodes/")), "n2 to be given back")
     for request in ("/nodes/n2/power/state (state=off)", "retrieve /nodes/n2/power/state"):
-        fed.process.wait_for_line(f"{request}, asked by root (uid 0 pid {os.getpid()}) with --here", DEADLINE)
+        fed.process.wait_for_line(f"{request}, asked by root (uid 0 pid {os.getpid()}) with --here")
 
 
 @pytest.mark.parametrize("operation, path", [

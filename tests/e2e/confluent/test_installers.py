@@ -7,10 +7,9 @@ import time
 
 import pytest
 
-from harness import shipped
+from harness import EVENTUALLY, shipped
 from harness.deploying import DeadMount, Deployers
 from harness.findings import findings, wait_finding, wait_no_finding
-from harness.following import DEADLINE
 from harness.installer import Installer, arm, meanwhile
 from harness.wait import wait_until
 
@@ -36,7 +35,7 @@ def make_site(new_site):
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(text)
     # This also has each member inspect its files.
-    wait_until(lambda: site.agents[0].collective("status", "--wait", "--timeout", "0").rc == 0, DEADLINE, "OK", 1)
+    wait_until(lambda: site.agents[0].collective("status", "--wait", "--timeout", "0").rc == 0, "OK", every=1)
     return site
 
 
@@ -59,12 +58,12 @@ def wait_recorded(site, server, *nodes):
         record = site.etcd.get(site.key(f"installers/{server}"))
         assert sorted(json.loads(record.value)["nodes"] if record else []) == sorted(nodes)
         return [record]
-    if record := wait_until(has_them, DEADLINE, f"the record of {server}")[0]:
+    if record := wait_until(has_them, f"the record of {server}")[0]:
         site.agents[0].knows(record.mod_revision)
 
 
 def reasons(member, *words):
-    answer = member.collective(*words, "--json", timeout=120)
+    answer = member.collective(*words, "--json")
     return [row["text"] for row in json.loads(answer.out).get("reasons", [])]
 
 
@@ -103,7 +102,7 @@ def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
     site.serving()
     assert second.step("offer", server)
     assert reasons(mgt1, "drain", "mgt2", "--stop") == busy
-    wait_until(lambda: second.ask(server, "offer") is False, DEADLINE, "the offers to end")
+    wait_until(lambda: second.ask(server, "offer") is False, "the offers to end")
     assert not second.step("search", server) and second.step("offer", site.servers[0]) and tied.step("offer", server)
     assert first.step("staged", server)
     assert reasons(mgt1, "drain", "mgt2", "--stop") == busy
@@ -111,10 +110,10 @@ def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
 
     # A node that has taken one of the last offers asks for its key while the next stop waits.
     def ask_late():
-        wait_until(lambda: second.ask(server, "offer") is False, DEADLINE, "the offers to end")
+        wait_until(lambda: second.ask(server, "offer") is False, "the offers to end")
         assert second.step("key", server)
     assert mgt1.collective("undrain", "mgt2", "--stop").rc == 0
-    wait_until(lambda: second.step("offer", server), DEADLINE, "the offers to return")
+    wait_until(lambda: second.step("offer", server), "the offers to return")
     with meanwhile(ask_late):
         assert reasons(mgt1, "drain", "mgt2", "--stop") == [busy[0].replace("a1", "a2")]
     assert second.step("complete", server)
@@ -205,7 +204,7 @@ def test_the_installers_of_a_restarted_confluent_are_named_until_they_report(pla
         record["nodes"]["a2"]["at"] -= 3600
         plain.etcd.put(plain.key("installers/mgt2"), json.dumps(record))
     assert wait_finding(mgt1, "install_overdue")["remedy"].endswith("reboot and install it again: nodedeploy -r -n a2")
-    wait_until(lambda: alive.step("staged", server), DEADLINE, "the report")
+    wait_until(lambda: alive.step("staged", server), "the report")
     wait_no_finding(mgt1, "install_interrupted")
 
 
@@ -228,10 +227,10 @@ def test_an_installer_is_named_when_the_guard_kills_a_confluent_that_waits_for_i
 
         # The guard kills a confluent that hangs once the key of another node waits for it.
         Installer("a2", node.uuid).step("key", plain.servers[0], timeout=2)
-        wait_until(lambda: not server.process("confluent").running, 3 * DEADLINE, "the guard to kill confluent")
+        wait_until(lambda: not server.process("confluent").running, "the guard to kill confluent")
         assert wait_finding(mgt1, "install_interrupted")["text"].endswith(": a1")
         server.restart_lost()
-    wait_no_finding(mgt1, "outage", deadline=3 * DEADLINE)
+    wait_no_finding(mgt1, "outage", deadline=EVENTUALLY)
     assert plain.stored("a1", "deployment.pendingprofile") == "tiny" and findings(mgt1, "install_interrupted")
 
 

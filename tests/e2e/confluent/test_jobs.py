@@ -21,7 +21,7 @@ from harness.wait import wait_until
 
 
 def ok(member, *words):
-    answer = member.collective(*words, timeout=200)
+    answer = member.collective(*words)
     assert answer.rc == 0, answer
     return answer.out + answer.err
 
@@ -37,9 +37,9 @@ def make_members(world):
     """mgt2 manages n101 to n200."""
     members = with_programs(world, "--any")
     managed(members, 300)
-    wait_until(lambda: all(row["confluent"] for row in members[0].ask("status")["members"]), 60, "the programs")
+    wait_until(lambda: all(row["confluent"] for row in members[0].ask("status")["members"]), "the programs")
     for name in ("mgt2", "mgt3"):
-        wait_until(lambda name=name: ok(members[0], "status", "--can-stop", name, "--force"), 30, "all to be ready")
+        wait_until(lambda name=name: ok(members[0], "status", "--can-stop", name, "--force"), "all to be ready")
     yield members
     for program in world.hardware.values():
         program.process.kill()
@@ -65,11 +65,11 @@ def test_running_jobs_are_named_and_waited_for(world, members):
     poll = "retrieve", f"/nodes/n150/{FIRMWARE}/two"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asked = pool.submit(ok, mgt1, "drain", "mgt2", "--stop", "--timeout", "1m")
-        wait_until(lambda: program.asked().count(poll) > 1, 60, "two attempts")
+        wait_until(lambda: program.asked().count(poll) > 1, "two attempts")
         assert not world.etcd.list(world.key("drains/"))
         program.job(FIRMWARE, "n150", "two", "complete")
         before = program.asked().count(poll)
-        wait_until(lambda: program.asked().count(poll) > before + 2, 60, "the drain to wait for the job's client")
+        wait_until(lambda: program.asked().count(poll) > before + 2, "the drain to wait for the job's client")
         assert not world.etcd.list(world.key("drains/"))
         program.job(FIRMWARE, "n150", "two", "deleted")
         assert "100 nodes moved" in asked.result()
@@ -101,7 +101,7 @@ def test_a_result_that_a_stalled_confluent_holds_refuses_a_drain(world, members)
     program.job(FIRMWARE, "n150", "1", "complete")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asked = pool.submit(refused, members[0], "drain", "mgt2")
-        wait_until(lambda: program.asked().count(("retrieve", f"/nodes/n150/{FIRMWARE}/1")) > 1, 60, "a second pass")
+        wait_until(lambda: program.asked().count(("retrieve", f"/nodes/n150/{FIRMWARE}/1")) > 1, "a second pass")
         program.process.stop()
         assert "mgt2 may be busy" in asked.result()
 
@@ -112,7 +112,7 @@ def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(world, member
     program.job(MEDIA, "n120", "1", None)
     assert "mgt2 may be busy; cannot list its jobs: Unexpected error" in refused(members[0], "drain", "mgt2")
     program.process.kill()
-    wait_until(lambda: not members[0].ask("status")["members"][1]["confluent"], 60, "the status to know")
+    wait_until(lambda: not members[0].ask("status")["members"][1]["confluent"], "the status to know")
     assert "mgt2 is drained" in ok(members[0], "drain", "mgt2")
 
 
@@ -128,7 +128,7 @@ def test_the_jobs_of_an_older_member_count(world, members):
     assert "firmware update of n150" in refused(mgt1, "drain", "mgt2")
     ok(mgt1, "drain", "mgt2", "--force", "--reason", "bad DIMM")
     ok(mgt1, "drain", "mgt2", "--stop", "--timeout", "1m")
-    wait_until(lambda: "holds stop" in ok(mgt2, "status"), 30, "the older member to see the stop")
+    wait_until(lambda: "holds stop" in ok(mgt2, "status"), "the older member to see the stop")
     assert "bad DIMM" in ok(mgt1, "undrain", "mgt2")
 
 
@@ -234,7 +234,7 @@ def test_the_jobs_of_the_real_confluent(new_site, each_etcd, tmp_path):
     at_debug_socket(mgt2.confluent.home, f"exec({old_pyghmi!r}, {{}})\n")
     mgt2.system.run("python3", "-c", PREPARE_IMPORT)
     mgt2.confluent.run("mkdir", "-p", "/var/lib/confluent/public")
-    wait_until(lambda: ok(mgt1.agent, "status", "--can-stop", "mgt2"), 90, "confluent to finish with the new nodes")
+    wait_until(lambda: ok(mgt1.agent, "status", "--can-stop", "mgt2"), "confluent to finish with the new nodes")
 
     with stalled_bmc(site.confluents.outside, tmp_path):
         for path, file in ((f"/nodes/r1/{FIRMWARE}", "/opt/image.iso"), (f"/nodes/r50/{MEDIA}/", "/opt/image.iso"),
@@ -270,7 +270,7 @@ def test_nodefirmware_gets_its_result_before_a_waiting_drain_moves_the_node(new_
         for seconds in (2, 2.5, 3, 3.5):
             bmc.seconds, bmc.received = seconds, 0
             update = pool.submit(mgt1.tool, "nodefirmware", "r1", "update", "/opt/firmware.bin")
-            wait_until(lambda u=update: bmc.received or u.done(), 60, "the upload to begin")
+            wait_until(lambda u=update: bmc.received or u.done(), "the upload to begin")
             drained = ok(mgt1.agent, "drain", "mgt2", "--stop", "--timeout", "2m")
             assert update.result().rc == 0, update.result()
             assert "firmware update of r1" in drained

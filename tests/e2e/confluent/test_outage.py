@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT
 from harness.guard import Group, Guard, boottime
 from harness.standin import StandIn
@@ -65,7 +66,7 @@ def make_servers(world):
     for node, candidates in ("n1", "mgt1,mgt2"), ("n2", "mgt2"):
         one.agent.run(f"nodedefine {node} collective.manager=mgt2 collective.managercandidates={candidates} "
                       "hardwaremanagement.method=ipmi console.method=ipmi")
-    wait_until(lambda: two.has_console("n1"), 15, "mgt2 to open the console")
+    wait_until(lambda: two.has_console("n1"), "mgt2 to open the console")
     yield one, two
     one.close()
     two.close()
@@ -81,27 +82,27 @@ def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(serve
     one, two = servers
     began = time.monotonic()
     two.stop_program()
-    with one.agent.session(timeout=30) as session:
+    with one.agent.session(timeout=EVENTUALLY) as session:
         start_console(session, "n1")
         assert session.receive() == {"started": 1}
     assert time.monotonic() - began >= DELAY and one.manager("n1") == "mgt1"
     assert one.agent.text.count("audit: start /nodes/n1/console/session") == 1
     assert "mgt2 can't drive hardware: the program for hardware is not running" in one.agent.collective("history").out
-    wait_until(lambda: one.attention("stranded"), 10, "show to count the node that stays")
+    wait_until(lambda: one.attention("stranded"), "show to count the node that stays")
     assert "not moved: n2 (1 node): neither its manager nor" in one.agent.collective("plan").out
     assert not two.attention("guard")
     assert one.agent.world.etcd.get(one.agent.world.key("outages/mgt2")).lease, "also if it does not lead"
 
     # an agent that has never seen the program, as after a boot
     two.agent.restart()
-    wait_until(two.agent.is_active, 15, "mgt2 to be active")
+    wait_until(two.agent.is_active, "mgt2 to be active")
     (frame,) = one.agent.request("retrieve", "/nodes/n2/power/state")
     assert "is not running" in frame["error"] and "hardware enable" not in frame["error"]
     (text,) = one.attention("outage")
     assert text.startswith("mgt2 can't drive hardware, and its nodes go to other candidates: ")
 
     two.start_program()
-    wait_until(lambda: not one.attention("outage") and two.has_console("n2"), 30, "the outage to end")
+    wait_until(lambda: not one.attention("outage") and two.has_console("n2"), "the outage to end")
     assert one.manager("n1") == "mgt1"
 
 
@@ -109,7 +110,7 @@ def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(serve
 @pytest.mark.takes(35)
 def test_a_program_that_hangs_is_ended_before_its_nodes_move(servers):
     one, two = servers
-    with one.agent.session(timeout=40) as session:
+    with one.agent.session(timeout=EVENTUALLY) as session:
         start_console(session, "n1")
         assert session.receive() == {"started": 1}
         two.program.process.expected_exit = True
@@ -117,10 +118,10 @@ def test_a_program_that_hangs_is_ended_before_its_nodes_move(servers):
         with pytest.raises(Closed):
             while True:
                 session.receive()
-    wait_until(lambda: one.manager("n1") == "mgt1", 30, "the node to move")
+    wait_until(lambda: one.manager("n1") == "mgt1", "the node to move")
     assert not two.program.process.running
     assert "the guard will kill the hardware program" in two.agent.text
-    two.guard.process.wait_for_line("because the agent found it out of service", 5)
+    two.guard.process.wait_for_line("because the agent found it out of service")
 
 
 @pytest.mark.slow
@@ -129,15 +130,15 @@ def test_nothing_moves_until_the_program_of_a_candidate_works(servers):
     one, two = servers
     two.stop_program()
     one.stop_program()
-    wait_until(lambda: any(text.startswith("2 nodes stay") for text in one.attention("stranded")), 20,
+    wait_until(lambda: any(text.startswith("2 nodes stay") for text in one.attention("stranded")),
                "the nodes to be stranded")
     assert one.agent.collective("pause").rc == 0
     one.start_program()
-    wait_until(lambda: len(one.attention("outage")) == 1, 30, "the outage of mgt1 to end")
+    wait_until(lambda: len(one.attention("outage")) == 1, "the outage of mgt1 to end")
     holds_for(lambda: one.manager("n1") == "mgt2", 1, "the node stays during the pause")
     assert "failover" not in one.agent.collective("history").out
     assert one.agent.collective("resume").rc == 0
-    wait_until(lambda: one.has_console("n1"), 15, "mgt1 to open the console")
+    wait_until(lambda: one.has_console("n1"), "mgt1 to open the console")
 
 
 @pytest.mark.slow
@@ -151,11 +152,11 @@ def test_members_without_a_program_get_no_nodes_from_an_outage(world, servers):
     one.agent.run("nodeattrib n1 collective.managercandidates=mgt1,mgt2,mgt3,mgt4")
     one.agent.run("nodeattrib n2 collective.managercandidates=mgt2,mgt3")
     two.stop_program()
-    wait_until(lambda: one.manager("n1") != "mgt2", 20, "the node to move")
+    wait_until(lambda: one.manager("n1") != "mgt2", "the node to move")
     assert (one.manager("n1"), one.manager("n2")) == ("mgt1", "mgt2")
     assert len(one.attention("outage")) == 1
     two.start_program()
-    wait_until(lambda: not any(world.etcd.get(world.key(f"outages/mgt{i}")) for i in (2, 3, 4)), 30,
+    wait_until(lambda: not any(world.etcd.get(world.key(f"outages/mgt{i}")) for i in (2, 3, 4)),
                "all keys to be deleted")
 
 
@@ -176,6 +177,6 @@ def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(ne
     assert "mgt2 can't drive hardware: " in one.agent.collective("history").out
 
     two.revive()
-    wait_until(lambda: not site.etcd.get(site.key("outages/mgt2")), 40, "the outage to end")
+    wait_until(lambda: not site.etcd.get(site.key("outages/mgt2")), "the outage to end")
     site.run("nodeattrib n2 collective.manager=mgt2")
     two.has_consoles("n2")

@@ -7,11 +7,10 @@ import contextlib
 
 import pytest
 
-from harness import shipped
+from harness import EVENTUALLY, shipped
 from harness.deploying import DeadMount, Deployers
 from harness.findings import wait_finding, wait_no_finding
 from harness.follower import crypt
-from harness.following import DEADLINE
 from harness.hosting import LONG_TTL
 from harness.installer import NO_WAIT, Installer, arm, together
 from harness.wait import wait_until
@@ -53,11 +52,11 @@ def running(site, server, names, **arguments):
 
 
 def wait_muted(server, node):
-    wait_until(lambda: node.name in server.muted_nodes(), DEADLINE, f"{server} to end its offers")
+    wait_until(lambda: node.name in server.muted_nodes(), f"{server} to end its offers")
 
 
 def wait_writes(server, number):
-    wait_until(lambda: server.state()["open_writes"] == number, DEADLINE, f"{server} to hold {number} writes")
+    wait_until(lambda: server.state()["open_writes"] == number, f"{server} to hold {number} writes")
 
 
 def lost_reports(server):
@@ -83,7 +82,7 @@ def test_nor_does_it_after_a_restart_of_its_own_member(new_site):
     with shipped.stalled("confluent", sn2):
         site.run("nodeattrib restarted info.note=unknown")
         sn1.agent.restart()
-        wait_until(lambda: node.step("key", sn1, 1), HANG / 2, "a key")
+        wait_until(lambda: node.step("key", sn1, 1), "a key", deadline=HANG / 2)
 
 
 @pytest.mark.takes(15)
@@ -93,7 +92,7 @@ def test_a_former_candidate_counts_until_its_confluent_knows(racks):
     with shipped.stalled("confluent", sn2):
         racks.run("nodeattrib moved1,moved2 collective.managercandidates=sn1,mgt1")
         assert not first.step("key", sn1, NO_WAIT)
-    wait_until(lambda: racks.stored(first.name, "deployment.apiarmed") == "once", DEADLINE, "the node to be armed")
+    wait_until(lambda: racks.stored(first.name, "deployment.apiarmed") == "once", "the node to be armed")
     racks.serving()
     assert first.step("key", sn1)
     with shipped.stalled("confluent", sn2):
@@ -136,12 +135,12 @@ def test_without_the_heads_reads_are_served_and_reports_are_held(racks):
             assert not any(report.done() for report in reports)
         assert [report.result() for report in reports] == [True, False, False]
         assert discovery.result() is None and racks.stored("found", "net.hwaddr")
-    wait_until(lambda: racks.stored("gone", "deployment.stagedprofile"), DEADLINE, "the report of the node that left")
+    wait_until(lambda: racks.stored("gone", "deployment.stagedprofile"), "the report of the node that left")
     assert [racks.stored(node.name, "deployment.pendingprofile") for node in nodes] == ["", "", "tiny", "tiny"]
     assert racks.stored("again", "deployment.apiarmed") == "once"
     for name in ("again", "always"):
-        sn1.process("bridge").wait_for_line(f"a report of {name} is lost", DEADLINE)
-        wait_until(lambda name=name: any(name in line for line in lost_reports(sn1)), DEADLINE, "an entry of history")
+        sn1.process("bridge").wait_for_line(f"a report of {name} is lost")
+        wait_until(lambda name=name: any(name in line for line in lost_reports(sn1)), "an entry of history")
 
 
 @pytest.mark.takes(15)
@@ -168,8 +167,8 @@ def test_a_report_that_outlasts_the_grace_is_named_in_the_history(new_site):
     (node,) = running(site, server, ["late"], candidates="")
     with shipped.cut(site, server):
         assert node.ask(server, "request", node.key, "staged") == 500
-        wait_until(lambda: node.ask(server, "request", node.key, "deploycfg") == 500, DEADLINE, "reads to end")
-    (line,) = wait_until(lambda: lost_reports(site.servers[0]), DEADLINE, "an entry of history")
+        wait_until(lambda: node.ask(server, "request", node.key, "deploycfg") == 500, "reads to end")
+    (line,) = wait_until(lambda: lost_reports(site.servers[0]), "an entry of history")
     assert line.endswith("late lost a report on mgt3: this member had no quorum until hardware.grace had passed")
 
 
@@ -202,7 +201,8 @@ def test_offers_end_with_the_lease_although_agent_and_bridge_hang(new_site, paus
     with second.may_lose("confluent"), shipped.stalled("agent", second, third), \
             shipped.stalled("bridge", second, third):
         assert node.step("staged", first)
-        wait_until(lambda: second.process("confluent").dead, 5, "the guard to kill confluent")
+        # The lease has ended, so the kill is due now, and not after the grace.
+        wait_until(lambda: second.process("confluent").dead, "the guard to kill confluent", deadline=5)
         shipped.supervise(site, 3)
         assert not node.step("offer", second, 1)
 
@@ -216,7 +216,7 @@ def test_a_request_for_a_key_kills_nothing_while_all_confluents_hang(new_site):
     with shipped.stalled("confluent", *site.servers):
         assert not any(node.step("key", server, 1) for server in site.servers)
         shipped.supervise(site, HANG + 5)
-    wait_until(lambda: node.step("key", site.servers[0]), DEADLINE, "a key")
+    wait_until(lambda: node.step("key", site.servers[0]), "a key")
     site.serving()
 
 
@@ -248,4 +248,4 @@ def test_status_names_the_member_that_delays_keys(new_site, fault):
     finding = wait_finding(mgt2.agent, "keys_delayed", "mgt1")
     assert finding["text"] == "deployments at mgt1 are delayed by sn1: requests for API keys time out"
     assert "is OK" not in mgt2.agent.collective("status").out
-    wait_no_finding(mgt2.agent, "keys_delayed", deadline=2 * DEADLINE)
+    wait_no_finding(mgt2.agent, "keys_delayed", deadline=EVENTUALLY)

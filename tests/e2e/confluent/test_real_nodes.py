@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.confluent_steps import DEADLINE, enable, repeat
+from harness.confluent_steps import enable, repeat
 from harness.installer import meanwhile, together
 from harness.manual import blocks
 from harness.real_nodes import Cluster, Deployer, assert_installed, begin, findings, ip, settle
@@ -30,7 +30,7 @@ def test_installations_finish_through_a_rolling_reboot(room):
         stop = f"collective drain {name} --stop"
         assert f"1 node is installing from {name}: {node.name} " in server.login(stop)[2]
         others = {one.address for one in room.servers.values() if one is not server}
-        wait_until(lambda node=node, others=others: node.search() == others, DEADLINE, "only the others to answer")
+        wait_until(lambda node=node, others=others: node.search() == others, "only the others to answer")
         with meanwhile(node.finish):
             server.type(f"{stop} --timeout 90")
             server.power_off()
@@ -50,7 +50,7 @@ def test_a_node_that_has_lost_its_server_is_named_and_installed_again(room):
     # This node's only request for its key has to wait for the lost server.
     other.begin(survivor)
     assert not node.leave("post")
-    wait_until(lambda: "install_cut_off" in findings(survivor), DEADLINE, "the finding", every=1)
+    wait_until(lambda: "install_cut_off" in findings(survivor), "the finding", every=1)
     back = room.power_on(lost.name)
     repeat(back, "collective status --wait --timeout 20 --ignore install_cut_off")
     remedy = findings(back)["install_cut_off"]["remedy"].split(": ")[1]
@@ -98,7 +98,7 @@ def set_up_keepalived(room, servers):
         ip(server.host, f"address delete {server.address}/16 dev lan", f"address add {server.fixed}/16 dev lan")
     room.floats = True
     together(lambda server: server.type("systemctl enable --now keepalived"), servers)
-    wait_until(lambda: all(one.holds(one.address) for one in servers), DEADLINE, "the addresses", every=0.5)
+    wait_until(lambda: all(one.holds(one.address) for one in servers), "the addresses", every=0.5)
     assert "floating_certificate" in findings(servers[0], "check")
     for server in servers:
         server.type(f"{certify} && systemctl restart httpd")
@@ -117,7 +117,7 @@ def test_installations_finish_through_a_power_failure_with_keepalived(room):
     mgt2.power_off()
     first.finish()
     assert second.leave("firstboot")
-    wait_until(lambda: "install_moved" in findings(mgt1), DEADLINE, "the notice", every=1)
+    wait_until(lambda: "install_moved" in findings(mgt1), "the notice", every=1)
     assert findings(mgt1)["install_moved"]["text"].endswith(": n3") and "install_cut_off" not in findings(mgt1)
     assert not {"web_certificate", "floating_certificate", "floating_member"} & findings(mgt1, "check").keys()
 
@@ -128,7 +128,7 @@ def test_installations_finish_through_a_power_failure_with_keepalived(room):
     holds_for(lambda: mgt3.holds(mgt2.address), 5, "the address stays away", every=0.5)
     assert "MASTER" not in mgt2.run("journalctl", "-b", "-u", "keepalived")
     room.wire.rejoin(mgt2.host)
-    wait_until(lambda: mgt2.holds(mgt2.address), DEADLINE, "the address to return", every=0.2)
+    wait_until(lambda: mgt2.holds(mgt2.address), "the address to return", every=0.2)
     third.finish()
     assert_installed(mgt1, room.nodes)
     settle(mgt1)

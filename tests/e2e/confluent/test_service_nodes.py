@@ -11,14 +11,13 @@ import subprocess
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.agent import COMMAND
 from harness.confluent import CONFLUENT
 from harness.confluents import RealConfluents, StandIns
 from harness.findings import findings
 from harness.follower import crypt
 from harness.follower_database import VERSIONS
-from harness.following import DEADLINE
 from harness.hosting import External
 from harness.networks import AGENT_PORT, Namespaces
 from harness.node_key import Handshake, register
@@ -58,7 +57,7 @@ def make_racks(shared_site):
         words = (f"nodedefine r{number} collective.manager={server} collective.managercandidates={server},mgt1",
                  *site.confluents.bmc(f"r{number}"))
         # etcd has just got new voters
-        wait_until(lambda words=words: site.agents[0].run(*words), DEADLINE, "a write")
+        wait_until(lambda words=words: site.agents[0].run(*words), "a write")
     for server in site.servers:
         follows(server)
         server.has("r3", "collective.manager", "sn3")
@@ -69,7 +68,7 @@ def follows(server):
     def has_loaded():
         state = server.state()
         return state["following"] and state["master_key"] == "*unencrypted:" + server.master_key
-    wait_until(has_loaded, DEADLINE, f"{server} to follow")
+    wait_until(has_loaded, f"{server} to follow")
 
 
 def make_ssh_key(server):
@@ -83,7 +82,7 @@ def switch_off(site, agent):
     """For longer than its lease lasts."""
     agent.kill()
     site.etcd.revoke(site.etcd.get(site.key(f"active/{agent.title}")).lease)
-    wait_until(lambda: findings(site.agents[0], "offline", agent.title), DEADLINE, f"{agent.title} to be offline")
+    wait_until(lambda: findings(site.agents[0], "offline", agent.title), f"{agent.title} to be offline")
 
 
 def signs_host_keys(server):
@@ -136,11 +135,11 @@ def test_a_key_waits_for_the_confluent_of_another_rack(site):
 
 
 def test_each_member_finds_the_site_ok(site):
-    wait_until(lambda: is_ok(site), DEADLINE, "all to be OK")
+    wait_until(lambda: is_ok(site), "all to be OK")
     for agent in site.agents:
-        wait_until(lambda a=agent: succeeds(a, "check"), DEADLINE, "the check to find nothing")
+        wait_until(lambda a=agent: succeeds(a, "check"), "the check to find nothing")
         for name in ("mgt2", "sn2"):
-            wait_until(lambda a=agent, n=name: succeeds(a, "status", "--can-stop", n), DEADLINE, "a yes")
+            wait_until(lambda a=agent, n=name: succeeds(a, "status", "--can-stop", n), "a yes")
     # a closed port is reported within 22 s
     holds_for(lambda: not findings(site.agents[0], "member_port"), 25, "no port is reported")
 
@@ -157,7 +156,7 @@ def test_a_service_node_works_for_the_nodes_of_other_racks(site):
     succeeds(sn1.agent, "on", "sn2", COMMAND, "show")
     assert succeeds(sn1.agent, "snapshot", "--list").err == ""
     sn2.has_consoles("r2")
-    with sn1.agent.session(timeout=DEADLINE) as console:
+    with sn1.agent.session(timeout=EVENTUALLY) as console:
         console.send({"operation": "start", "path": "/nodes/r2/console/session"})
         assert console.receive() == {"started": 1}
         assert "error" not in console.receive()
@@ -176,7 +175,7 @@ def test_another_head_forwards_for_one_that_does_not_reach_a_rack(site):
             assert "state" in sn1.agent.request("retrieve", "/nodes/r2/power/state")[0]
     finally:
         site.wire.between(*way)
-    wait_until(lambda: is_ok(site), 60, "all to be OK")
+    wait_until(lambda: is_ok(site), "all to be OK")
 
 
 def test_a_way_that_is_needed_is_a_finding(site):
@@ -186,14 +185,14 @@ def test_a_way_that_is_needed_is_a_finding(site):
         site.wire.between([sn1.agent.host], [mgt1.agent.host], down=True)
         site.wire.between([mgt2.agent.host], [mgt3.agent.host], down=True)
         wait_until(lambda: {("sn1", "member_port"), ("mgt2", "member_port")} <=
-                   {(row["member"], row["id"]) for row in findings(mgt1.agent)}, 60, "both to be reported")
+                   {(row["member"], row["id"]) for row in findings(mgt1.agent)}, "both to be reported")
         for _ in site.heads:
             assert "state" in sn1.agent.request("retrieve", "/nodes/r2/power/state")[0]
         report = json.loads(site.racks[1].agent.collective("check", "--json").out)
         assert {"sn1", "mgt2"} <= {row["member"] for row in report["findings"] if row["id"] == "unreached"}, report
     finally:
         site.wire.between([sn1.agent.host, mgt2.agent.host], [mgt1.agent.host, mgt3.agent.host])
-    wait_until(lambda: is_ok(site), 60, "all to be OK")
+    wait_until(lambda: is_ok(site), "all to be OK")
 
 
 def test_a_server_keeps_its_master_key_only_if_ssh_keys_need_it(site):
@@ -201,7 +200,7 @@ def test_a_server_keeps_its_master_key_only_if_ssh_keys_need_it(site):
     assert {server.title: server.master_key for server in site.servers} == {
         title: first["mgt2" if title == "mgt2" else "mgt1"] for title in first}
     for server in site.servers:
-        record = wait_until(lambda s=server: site.etcd.get(site.key(f"masterkeys/{s}")), DEADLINE, "its record")
+        record = wait_until(lambda s=server: site.etcd.get(site.key(f"masterkeys/{s}")), "its record")
         assert record.value.startswith("sealed:")
         assert not any(server.master_key in agent.text for agent in site.agents)
 
@@ -222,7 +221,7 @@ def test_a_diskless_member_gets_its_master_key_back(site, way):
     make_ssh_key(server)
     former = server.master_key
     agent.restart()
-    wait_until(lambda: site.etcd.get(site.key("masterkeys/sn2")).value != stored, DEADLINE, "the key to be stored")
+    wait_until(lambda: site.etcd.get(site.key("masterkeys/sn2")).value != stored, "the key to be stored")
     follows(server)
 
     files = agent.backup()
@@ -237,11 +236,11 @@ def test_a_diskless_member_gets_its_master_key_back(site, way):
     server.revive()
     if way == "join":
         join(site, server, "-n")
-    wait_until(lambda: server.master_key == former, DEADLINE, "the former key")
+    wait_until(lambda: server.master_key == former, "the former key")
     follows(server)
     if CONFLUENT and way != "SSH keys later":
         assert signs_host_keys(server)
-    wait_until(lambda: is_ok(site), 60, "all to be OK")
+    wait_until(lambda: is_ok(site), "all to be OK")
 
 
 def test_master_keys_survive_a_change_of_the_collective_key(site):
@@ -250,10 +249,10 @@ def test_master_keys_survive_a_change_of_the_collective_key(site):
     key_id = site.etcd.get(record).value.split(":")[2]
     # the leader seals it again, not the member itself
     switch_off(site, server.agent)
-    wait_until(lambda: succeeds(site.racks[0].agent, "delete", "sn3"), DEADLINE, "sn3 to be deleted")
+    wait_until(lambda: succeeds(site.racks[0].agent, "delete", "sn3"), "sn3 to be deleted")
     succeeds(site.racks[0].agent, "rekey")
     # Before that, the leader restarts each etcd in turn.
-    wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id, 120, "the record to be sealed again")
+    wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id, "the record to be sealed again")
 
 
 def test_an_upgrade_replaces_no_master_key(new_site, each_etcd):
@@ -268,7 +267,7 @@ def test_an_upgrade_replaces_no_master_key(new_site, each_etcd):
     loads = server.state()["loads"]
     released.use_released(server.agent, False)
     server.agent.restart()
-    wait_until(lambda: site.etcd.get(site.key("masterkeys/mgt2")), DEADLINE, "its key to be stored")
+    wait_until(lambda: site.etcd.get(site.key("masterkeys/mgt2")), "its key to be stored")
     site.serving()
     assert (server.master_key, server.state()["loads"]) == (key, loads)
 
@@ -280,13 +279,13 @@ def test_a_member_without_the_collective_key_leaves_its_stored_master_key(new_si
     server.revive()
     site.join(server.agent)
     record = site.key("masterkeys/mgt2")
-    key_id = wait_until(lambda: site.etcd.get(record), DEADLINE, "its key to be stored").value.split(":")[2]
+    key_id = wait_until(lambda: site.etcd.get(record), "its key to be stored").value.split(":")[2]
     switch_off(site, server.agent)
     succeeds(site.agents[0], "rekey")
     wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id and
-               '"done"' in site.etcd.get(site.key("rekey/state")).value, DEADLINE, "the change to end")
+               '"done"' in site.etcd.get(site.key("rekey/state")).value, "the change to end")
     stored = site.etcd.get(record).value
     site.etcd.delete(site.key(f"rekey/wrapped/{stored.split(':')[2]}/mgt2"))
     server.agent.start()
-    wait_until(lambda: findings(server.agent, "key_missing"), DEADLINE, "the key to be missed")
+    wait_until(lambda: findings(server.agent, "key_missing"), "the key to be missed")
     holds_for(lambda: site.etcd.get(record).value == stored, 3, "the record stays")

@@ -19,6 +19,6 @@ def test_a_node_without_a_manager_is_served_as_by_confluent(new_site, each_etcd)
         assert "collective.manager is not set" in theirs.err
         assert sorted((ours.out + ours.err).splitlines()) == sorted((theirs.out + theirs.err).splitlines())
         return True
-    wait_until(is_the_same, 30, "confluent's own answers")
+    wait_until(is_the_same, "confluent's own answers")
     for node in ("loose3", "mgt1", "mgt2"):
         assert "no member manages this node" in server.tool("nodepower", node).err

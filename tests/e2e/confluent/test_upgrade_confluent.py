@@ -5,7 +5,6 @@ import os
 import pytest
 
 from harness.confluent import version
-from harness.following import DEADLINE
 from harness.installer import STEPS, Installer, arm
 from harness.wait import wait_until
 
@@ -34,7 +33,7 @@ def test_consoles_power_and_installations_work_after_each_step(new_site):
         upgrade(site, upgraded)
         assert upgraded.value("n1", "net.a.mtu") == "9000"
         for manager, node in zip(site.servers, ("n1", "n2", "n3")):
-            wait_until(lambda m=manager, n=node: m.state()["connected"] == [n], DEADLINE, f"the console of {node}")
+            wait_until(lambda m=manager, n=node: m.state()["connected"] == [n], f"the console of {node}")
             for server in site.servers:
                 assert server.ask("retrieve", f"/nodes/{node}/power/state") == [{"state": {"value": "on"}}]
         arm(site, f"new{turn}")

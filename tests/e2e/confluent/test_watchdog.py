@@ -5,13 +5,13 @@ import time
 import pytest
 
 from harness import shipped
-from harness.following import DEADLINE
 from harness.wait import holds_for, wait_until
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow, pytest.mark.needs("root")]
 
 HANG = 30  # seconds of silence after which confluent 4 is killed
 REASON = f"it answered nothing for {HANG} s"
+LATE = 40  # seconds by which that kill may be late on a busy machine
 KEEPALIVE = 5  # seconds until the bridge sends a message that has to be answered
 
 
@@ -27,7 +27,7 @@ def test_only_a_confluent_that_had_a_watchdog_is_restarted_and_keeps_its_nodes(n
         for server in watched:
             server.process("confluent").expected_exit = True
         for server in watched:
-            wait_until(lambda one=server: not one.process("confluent").running, HANG + DEADLINE, "the kill")
+            wait_until(lambda one=server: not one.process("confluent").running, "the kill", deadline=HANG + LATE)
             assert time.monotonic() - began > HANG - 1
             server.start("confluent")
         holds_for(lambda: all(process.running for process in spared),
@@ -36,7 +36,7 @@ def test_only_a_confluent_that_had_a_watchdog_is_restarted_and_keeps_its_nodes(n
     shipped.wait_for_consoles(site)
     assert site.managers() == managers
     entries = [f"killed: {server} killed its confluent: {REASON}" for server in watched]
-    wait_until(lambda: sorted(site.servers[2].agent.history("killed")) == entries, DEADLINE, f"history to be {entries}")
+    wait_until(lambda: sorted(site.servers[2].agent.history("killed")) == entries, f"history to be {entries}")
 
 
 @pytest.mark.takes(120)
@@ -59,5 +59,5 @@ def test_a_confluent_that_hangs_again_after_its_restart_gives_up_its_nodes(new_s
             process.stop()
         return site.managers()["n2"] != "mgt2"
 
-    wait_until(has_moved, 5 * DEADLINE, "the node to move", every=0.2)
+    wait_until(has_moved, "the node to move", every=0.2)
     assert restarts == (0 if server.version.startswith("3.") else 1)

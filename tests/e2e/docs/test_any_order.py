@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness import detached
+from harness import EVENTUALLY, detached
 from harness.backup import collective
 from harness.confluents import StandIns
 from harness.following_services import FollowingServices
@@ -28,7 +28,7 @@ from harness.wait import wait_until
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 ROUNDS = int(os.environ.get("FAULT_ROUNDS", "3"))
 SECRET = "custom.nodesecret.bios"
-DEADLINE = 100  # seconds
+PATIENT = f"{EVENTUALLY // 2}s"  # for --timeout: the command has to give up, with its reason, before the test does
 
 
 class Administrator:
@@ -70,7 +70,7 @@ class Administrator:
                     "etcd_options": self.built_in and self.site.hosting.externals}
         expected = [name for name, holds in findings.items() if holds]
         ignore = ["--ignore", ",".join(expected)] if expected else []
-        status = ["status", "--wait", "--timeout", f"{DEADLINE}s", *ignore]
+        status = ["status", "--wait", "--timeout", PATIENT, *ignore]
         with ThreadPoolExecutor() as threads:
             list(threads.map(lambda member: collective(member, *status), self.heads))
         for member in self.heads:
@@ -123,7 +123,7 @@ class Administrator:
 
     def take_a_turn_to_stop(self, member):
         self.allow_moves(member)
-        collective(member, "drain", member.title, "--stop", "--timeout", f"{DEADLINE}s")
+        collective(member, "drain", member.title, "--stop", "--timeout", PATIENT)
         assert member.title not in self.site.managers().values()
         collective(member, "undrain", member.title, "--stop")
 
@@ -192,7 +192,7 @@ class Administrator:
         self.site.settled(self.members)
         collective(member, "delete", guest.title)
         if self.built_in:
-            wait_until(lambda: guest.title not in set.union(*self.site.voters()), DEADLINE, "etcd to drop the server")
+            wait_until(lambda: guest.title not in set.union(*self.site.voters()), "etcd to drop the server")
         assert not detached.end(guest.home)
 
     def hardware(self, member):
@@ -209,7 +209,7 @@ class Administrator:
         self.services.hardware("disable", "--yes")
         assert list(self.services.confluent.nodes()) == ["own"]
         self.services.hardware("enable", "--yes")
-        wait_until(lambda: "n1" in self.services.control("state")["nodes"], DEADLINE, "its confluent to have the nodes")
+        wait_until(lambda: "n1" in self.services.control("state")["nodes"], "its confluent to have the nodes")
 
     def resign(self, _):
         leader = self.site.settled(self.members)
@@ -227,7 +227,7 @@ class Administrator:
 
         before = sealed()
         collective(member, "rekey")
-        wait_until(lambda: sealed() != before and all(map(is_over, self.members)), DEADLINE, "the key to be changed")
+        wait_until(lambda: sealed() != before and all(map(is_over, self.members)), "the key to be changed")
 
     def gencert(self, member):
         before = member.raw_show(True)["certificate"]["serial"]
@@ -236,7 +236,7 @@ class Administrator:
 
     def reload(self, member):
         def is_served():
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=10) as page:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=EVENTUALLY) as page:
                 return page.status == 200
 
         port = 13080 + len(self.done)
@@ -244,7 +244,7 @@ class Administrator:
         member.config["status"] = {"listen": f"127.0.0.1:{port}"}
         member.write_config()
         member.process.signal(signal.SIGHUP)
-        wait_until(is_served, DEADLINE, "the listener to have its new address")
+        wait_until(is_served, "the listener to have its new address")
 
     def log(self, member):
         refusal = member.collective("log", "nothing", "info").err
@@ -263,7 +263,7 @@ class Administrator:
         else:
             collective(member, "migrate", "builtin")
             site.cluster = hosting.built_in
-        wait_until(lambda: len(site.etcd.list(site.key("active/"))) == len(self.members), DEADLINE, "all to switch")
+        wait_until(lambda: len(site.etcd.list(site.key("active/"))) == len(self.members), "all to switch")
         if self.built_in:
             external.client.delete_prefix(external.prefix)
             for one in self.members:

@@ -8,7 +8,7 @@ import tempfile
 
 import pytest
 
-from harness import detached
+from harness import EVENTUALLY, detached
 from harness.agent import AGENT
 from harness.etcd import etcd_binary
 from harness.paths import TOP
@@ -18,7 +18,7 @@ DEMO = os.path.join(TOP, "tests", "demo.sh")
 
 def run(*argv, **env):
     return subprocess.run(argv, env=dict(os.environ, **env), stdin=subprocess.DEVNULL, text=True, encoding="utf-8",
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=150, check=False)
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=EVENTUALLY, check=False)
 
 
 @pytest.mark.takes(25)

@@ -7,7 +7,7 @@ import pytest
 
 from harness.confluent import BMC_PASSWORD
 from harness.confluent_machine import Room
-from harness.confluent_steps import DEADLINE, enable, repeat
+from harness.confluent_steps import enable, repeat
 from harness.guide_reader import Reader
 from harness.installer import together
 from harness.manual import blocks, literals, read_page
@@ -65,7 +65,7 @@ def test_hardware_and_secrets(reader):
     assert reader.type(blocks("Passwords of nodes", "secrets.md")[0][1]).strip() == BMC_PASSWORD
     # The change outlasts the command, and the next tests share this site.
     servers = reader.room.servers.values()
-    wait_until(lambda: all(map(rekey_is_over, servers)), 2 * DEADLINE, "the change to end", every=1)
+    wait_until(lambda: all(map(rekey_is_over, servers)), "the change to end", every=1)
 
 
 @pytest.mark.takes(20)

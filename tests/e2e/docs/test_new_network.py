@@ -37,7 +37,7 @@ class Operator(threading.Thread):
 
     def move_to(self, agent):
         self.at, rounds = agent, self.rounds
-        wait_until(lambda: self.rounds > rounds + 1, 60, "a power command at another agent")
+        wait_until(lambda: self.rounds > rounds + 1, "a power command at another agent")
 
 
 @pytest.mark.confluent
@@ -61,7 +61,7 @@ def test_power_commands_work_while_the_servers_move_to_another_network(new_site,
         for agent, other in zip(agents, [*agents[1:], agents[0]]):
             operator.move_to(other)
             room.type([line.replace("mgt1", agent.title) for line in lines], {EDIT: lambda a=agent: edit(a)})
-        wait_until(lambda: "10.77." not in room.shell("collective status || :", "mgt1"), 60, "only new addresses")
+        wait_until(lambda: "10.77." not in room.shell("collective status || :", "mgt1"), "only new addresses")
         # The wire also leads to the BMCs, so the servers lose only each other there.
         site.wire.between(*[[agent.host for agent in agents]] * 2, down=True)
         for agent in agents:

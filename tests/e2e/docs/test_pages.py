@@ -6,13 +6,13 @@ import re
 import shlex
 import shutil
 import subprocess
-import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND, run_command
 from harness.manual import literals, read_page, replay
-from harness.wait import wait_until
+from harness.wait import holds_for, wait_until
 
 
 @pytest.mark.smoke
@@ -35,8 +35,8 @@ def test_three_members_form_a_collective_as_the_manual_shows(world3):
     page = mgt2.join(mgt1, token)
     assert page.rc == 0, page
     assert page.out in ("Success\n", "Certificate generated successfully\nSuccess\n")
-    wait_until(mgt2.is_active, 10, "mgt2 to be active")
-    wait_until(lambda: mgt2.leader() == "mgt1", 10, "mgt2 to know the leader")
+    wait_until(mgt2.is_active, "mgt2 to be active")
+    wait_until(lambda: mgt2.leader() == "mgt1", "mgt2 to know the leader")
     page = mgt2.collective("show")
     assert (page.rc, page.err) == (0, "")
     assert page.out == ("Quorum: True\n"
@@ -77,11 +77,10 @@ def test_inviting_and_joining_work_as_one_pipeline(world):
     mgt2 = world.agent("mgt2")
     line = (f"{COMMAND} -s {mgt2.socket} join {mgt1.server} "
             f"-i $({COMMAND} -s {mgt1.socket} invite mgt2)")
-    done = subprocess.run(["sh", "-c", line], capture_output=True, text=True, timeout=30,
-                          check=False)
+    done = subprocess.run(["sh", "-c", line], capture_output=True, text=True, timeout=EVENTUALLY, check=False)
     assert done.returncode == 0, done
     assert done.stdout.endswith("Success\n")
-    wait_until(mgt2.is_active, 10, "mgt2 to be active")
+    wait_until(mgt2.is_active, "mgt2 to be active")
 
 
 def test_a_certificate_made_on_the_way_is_told_on_standard_error(world):
@@ -106,7 +105,7 @@ def test_members_that_are_gone_follow_as_offline_and_the_nonvoting_are_marked(wo
                                            "    mgt2\n"
                                            "    mgt10 (nonvoting)\n")
     quiet.kill()
-    wait_until(lambda: "mgt10" in mgt1.raw_show()["offline"], 15, "mgt10 to be offline")
+    wait_until(lambda: "mgt10" in mgt1.raw_show()["offline"], "mgt10 to be offline")
     assert mgt1.collective("show").out == ("Quorum: True\n"
                                            "Leader: mgt1\n"
                                            "Active collective members:\n"
@@ -119,16 +118,13 @@ def test_members_that_are_gone_follow_as_offline_and_the_nonvoting_are_marked(wo
 def test_a_nonvoting_member_never_leads(world):
     mgt1, _ = world.found()
     quiet = world.add(mgt1, "quiet", "-n")
-    wait_until(quiet.is_active, 10, "the non-voting member to be active")
+    wait_until(quiet.is_active, "the non-voting member to be active")
     mgt1.kill()
-    wait_until(lambda: world.leader_key() is None, 10, "the leader key to be gone")
-    seen_until = time.monotonic() + 5
-    wait_until(lambda: world.leader_key() is not None or time.monotonic() > seen_until, 8,
-               "nobody to take the lead")
-    assert world.leader_key() is None
+    wait_until(lambda: world.leader_key() is None, "the leader key to be gone")
+    holds_for(lambda: world.leader_key() is None, 5, "nobody takes the lead")
     assert quiet.collective("show").rc == 0
     mgt1.start()
-    wait_until(lambda: quiet.leader() == "mgt1", 15, "the voting member to lead again")
+    wait_until(lambda: quiet.leader() == "mgt1", "the voting member to lead again")
 
 
 def test_show_outside_a_collective_says_so_and_delete_fails(world):
@@ -169,8 +165,8 @@ class Trio:
 
     def mgt2_dies(self):
         self.mgt2.kill()
-        wait_until(lambda: "mgt2" in self.mgt1.raw_show()["offline"], 15, "mgt2 to be offline")
-        wait_until(lambda: "mgt2 (offline): no nodes\n" in self.mgt1.collective("nodes").out, 5,
+        wait_until(lambda: "mgt2" in self.mgt1.raw_show()["offline"], "mgt2 to be offline")
+        wait_until(lambda: "mgt2 (offline): no nodes\n" in self.mgt1.collective("nodes").out,
                    "its nodes to have other managers")
 
     def mgt2_returns(self):
@@ -210,9 +206,9 @@ def test_the_hook_of_the_manual_keeps_a_list_of_the_nodes(world):
         with open(os.path.join(home, "run", "my-nodes"), encoding="utf-8") as f:
             return f.read().split()
     mgt1.run("nodedefine n1-n3 collective.manager=mgt1")
-    wait_until(lambda: listed() == ["n1", "n2", "n3"], 20, "the new nodes in the list")
+    wait_until(lambda: listed() == ["n1", "n2", "n3"], "the new nodes in the list")
     mgt1.run("noderemove n2")
-    wait_until(lambda: listed() == ["n1", "n3"], 20, "the list without the node that is gone")
+    wait_until(lambda: listed() == ["n1", "n3"], "the list without the node that is gone")
 
 
 def test_the_manual_pages_of_the_commands_for_nodes_show_what_they_print(mgt1):

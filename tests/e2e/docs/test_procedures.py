@@ -56,8 +56,7 @@ def test_the_reboot_script_takes_a_site_as_its_administrator_has_left_it(new_sit
     heads[0].run("nodedefine n1-n4 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt1")
     heads[0].run("nodedefine new collective.managercandidates=mgt1,mgt2")
     room.switch_off("sn1")
-    wait_until(lambda: {"offline", "unmanaged"} <= {f["id"] for f in heads[0].raw_show()["attention"]}, 30,
-               "the warnings")
+    wait_until(lambda: {"offline", "unmanaged"} <= {f["id"] for f in heads[0].raw_show()["attention"]}, "the warnings")
     room.shell("collective drain mgt3 && collective drain sn2 --stop --timeout 1m --reason memory && "
                "collective drain mgt2 --stop --timeout 1m --reason reboot", "mgt1")
 

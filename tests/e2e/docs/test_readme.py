@@ -40,7 +40,7 @@ def wait_for_screen(ask, wanted, confluent):
         out = ask()
         assert screen(out.splitlines(), confluent) == screen(wanted, confluent), out
         return True
-    wait_until(is_shown, 60, "the status that the README shows", every=0.5)
+    wait_until(is_shown, "the status that the README shows", every=0.5)
 
 
 @pytest.mark.takes(20)
@@ -125,7 +125,7 @@ def test_the_readme_works_as_typed_with_confluent(machines):
     def install(server):
         server.run("sh", "-c", "cat >>/etc/hosts", stdin=hosts)
         server.type("systemctl enable --now confluent")
-        wait_until(lambda: server.request("retrieve", "/version"), 120, "confluent to answer", every=0.5)
+        wait_until(lambda: server.request("retrieve", "/version"), "confluent to answer", every=0.5)
         server.install_agent()
     together(install, machines.servers.values())
     before, after, wanted = first_screen()

@@ -42,7 +42,7 @@ def make_site():
     for machine in machines:
         machine.run("dpkg", "-i", "/root/collective.deb")
     mgt1 = machines[0]
-    wait_until(lambda: mgt1.ask("etcdctl", "endpoint", "health")[0] == 0, 30, "etcd")
+    wait_until(lambda: mgt1.ask("etcdctl", "endpoint", "health")[0] == 0, "etcd")
     mgt1.write("/etc/confluent/collective.conf", CONFIGURATION)
     mgt1.run("systemctl", "restart", "collectived")
     for machine in machines[1:]:
@@ -89,17 +89,17 @@ def test_consoles_and_monitoring_follow_the_managers_of_the_nodes(site):
     mgt3.run("nodeattrib", "n1", "console.method=ipmi", f"hardwaremanagement.manager={mgt3.host.ip}",
              "secret.hardwaremanagementuser=admin", f"secret.hardwaremanagementpassword={PASSWORD}")
     mgt1.run("/usr/share/collective/hooks/conserver")
-    wait_until(lambda: has_console(mgt1), 30, "the console of n1 at mgt1")
-    wait_until(lambda: targets(mgt1) == {"n1": "7", "n2": "7"}, 30, "the targets at mgt1")
+    wait_until(lambda: has_console(mgt1), "the console of n1 at mgt1")
+    wait_until(lambda: targets(mgt1) == {"n1": "7", "n2": "7"}, "the targets at mgt1")
     assert targets(mgt2) == {} and not has_console(mgt2)
 
     # as after a boot: conserver has read its configuration before the agent knows whose the nodes are
     mgt1.run("systemctl", "stop", "conserver-server", "collectived")
     mgt1.shell("rm -r /run/collective /var/log/conserver/n1.log")
     mgt1.run("systemctl", "start", "--no-block", "conserver-server", "collectived")
-    wait_until(lambda: has_console(mgt1), 30, "the console of n1 to be at mgt1 again")
+    wait_until(lambda: has_console(mgt1), "the console of n1 to be at mgt1 again")
 
     mgt1.kill()
-    wait_until(lambda: targets(mgt2) == {"n1": "7", "n2": "7"}, 30, "the targets at mgt2")
-    wait_until(lambda: has_console(mgt2), 30, "the console of n1 at mgt2")
+    wait_until(lambda: targets(mgt2) == {"n1": "7", "n2": "7"}, "the targets at mgt2")
+    wait_until(lambda: has_console(mgt2), "the console of n1 at mgt2")
     assert "mgt2: n[1:2] (2 nodes)" in mgt2.run("collective", "nodes")

@@ -11,7 +11,6 @@ import pytest
 from harness.confluent_machine import SSH, Room
 from harness.confluent_steps import SIGN, enable, repeat
 from harness.confluents import StandIns
-from harness.following import DEADLINE
 from harness.paths import TOP
 from harness.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13
 from harness.wait import wait_until
@@ -106,11 +105,11 @@ def test_the_commands_of_the_guide_withdraw_its_keys(room):
 def test_a_member_without_ssh_keys_keeps_its_new_master_key(new_site, each_etcd):
     site = new_site(etcd=each_etcd, confluent=StandIns()).start(1)
     server, record = site.servers[0], site.key("masterkeys/mgt1")
-    stored = wait_until(lambda: site.etcd.get(record), DEADLINE, "the key to be stored")
+    stored = wait_until(lambda: site.etcd.get(record), "the key to be stored")
     path, new = server.agent.path("confluent-master.key"), base64.b64encode(os.urandom(32)).decode()
     shutil.copy(path, path + ".replaced")
     pathlib.Path(path).write_text(new + "\n", "ascii")
     server.agent.restart()
-    wait_until(lambda: site.etcd.get(record) != stored, DEADLINE, "the new key to be stored")
-    wait_until(lambda: server.state()["master_key"].endswith(new), DEADLINE, "confluent to have it")
+    wait_until(lambda: site.etcd.get(record) != stored, "the new key to be stored")
+    wait_until(lambda: server.state()["master_key"].endswith(new), "confluent to have it")
     assert server.master_key == new

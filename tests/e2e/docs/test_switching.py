@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.confluent import BMC_PASSWORD, BMC_USER, answers_in_upper_case, is_older_than
 from harness.confluent_machine import Room
 from harness.installer import together
@@ -15,7 +16,6 @@ from harness.wait import wait_until
 pytestmark = pytest.mark.real_confluent
 
 PAGE = os.path.join(TOP, "docs", "switching.md")
-DEADLINE = 120  # seconds
 OWN = "/opt/confluent/bin/collective"
 
 ROLES = """allowedbyrole:
@@ -75,17 +75,17 @@ def repeat(server, line, wanted=""):
         out = server.type(line)
         assert wanted in out, out
         return True
-    wait_until(printed, DEADLINE, f"{server.name}# {line}", every=1)
+    wait_until(printed, f"{server.name}# {line}", every=1)
 
 
-def wait_active(server, count, deadline=DEADLINE):
+def wait_active(server, count, deadline=EVENTUALLY):
     """In confluent's own collective mode."""
     def are_active():
         with server.session() as session:
             shown = session.collective(operation="show")
         assert shown.get("quorum") and len({shown["leader"], *shown["active"]}) == count, shown
         return True
-    wait_until(are_active, deadline, f"{count} active members", every=1)
+    wait_until(are_active, f"{count} active members", deadline=deadline, every=1)
 
 
 def facts(server):
@@ -126,10 +126,9 @@ class Administrator:
         """Each server has the database, all power, the console of another's node, and takes a user's password."""
         def check(number):
             server, (user, password) = self.servers[number], list(PASSWORDS.items())[number]
-            wait_until(lambda: has_power(server), DEADLINE, f"power at {server.name}", every=1)
+            wait_until(lambda: has_power(server), f"power at {server.name}", every=1)
             assert facts(server) == self.facts, server.name
-            wait_until(lambda: has_console(server, f"n{(number + 1) % 3 + 1}"), DEADLINE, f"a console at {server.name}",
-                       every=1)
+            wait_until(lambda: has_console(server, f"n{(number + 1) % 3 + 1}"), f"a console at {server.name}", every=1)
             remote = f"CONFLUENT_HOST={server.name} CONFLUENT_USER={user} CONFLUENT_PASSPHRASE={password}"
             repeat(server, f"echo y | HOME=$(mktemp -d) {remote} nodepower n2", "n2: on")
         together(check, range(len(self.servers)))
@@ -189,8 +188,8 @@ def set_up(room):
     def start(server):
         server.write("/etc/confluent/authorization.yaml", ROLES)
         server.type(f"{OWN} gencert && chown -R confluent: /etc/confluent && systemctl enable --now confluent")
-        wait_until(lambda: server.request("retrieve", "/version"), DEADLINE, "confluent to answer", every=0.5)
-        wait_until(lambda: server.host.connect(("127.0.0.1", 13001)).close() or True, DEADLINE, "its port", every=0.5)
+        wait_until(lambda: server.request("retrieve", "/version"), "confluent to answer", every=0.5)
+        wait_until(lambda: server.host.connect(("127.0.0.1", 13001)).close() or True, "its port", every=0.5)
 
     def join(server, count):
         """On a busy host confluent 3 gives up its first load after it has reported success, and does not try again."""
@@ -201,7 +200,7 @@ def set_up(room):
     first, *others = room.servers.values()
     together(start, room.servers.values())
     for count, server in enumerate(others, 2):
-        wait_until(lambda s=server, c=count: join(s, c), 2 * DEADLINE, f"{server.name} to join", every=1)
+        wait_until(lambda s=server, c=count: join(s, c), f"{server.name} to join", every=1)
         wait_active(first, count)
     for request in DATABASE:
         first.request(*request)

@@ -12,7 +12,7 @@ import pytest
 
 from harness.confluent import BMC_PASSWORD
 from harness.confluent_machine import SSH, Room, Server
-from harness.confluent_steps import DEADLINE, SIGN, enable, repeat
+from harness.confluent_steps import SIGN, enable, repeat
 from harness.guide_reader import Reader
 from harness.installer import together
 from harness.manual import blocks, read_page
@@ -67,7 +67,7 @@ class Administrator(Reader):
             out = self.type(line, ANY)
             assert text in out, out
             return out
-        return wait_until(there, DEADLINE, f"{line} to print {text}", every=1)
+        return wait_until(there, f"{line} to print {text}", every=1)
 
     def assert_whole(self):
         self.sees("collective status --json", '"tolerated":1')
@@ -129,7 +129,7 @@ def test_a_single_server():
             out = server.at_prompt(line)[1]
             assert text in out, out
             return True
-        wait_until(there, DEADLINE, f"{line} to print {text}", every=1)
+        wait_until(there, f"{line} to print {text}", every=1)
 
     room = SingleRoom()
     try:

@@ -39,7 +39,7 @@ def define(member):
 
 def assert_whole(members):
     for member in members:
-        wait_until(lambda m=member: m.run("nodelist").split() == ["n1", "n2", "n3"], 30, "the nodes")
+        wait_until(lambda m=member: m.run("nodelist").split() == ["n1", "n2", "n3"], "the nodes")
         assert "swordfish" in member.collective("secret", "get", "n2", SECRET).out
         member.run(f"nodeattrib n1 info.note={member.title}")
 
@@ -49,7 +49,7 @@ def finding(member, name):
         found = json.loads(member.collective("status", "--json").out)["findings"]
         assert name in [one["id"] for one in found], found
         return next(one for one in found if one["id"] == name)
-    return wait_until(there, 60, f"the finding {name}", every=0.2)
+    return wait_until(there, f"the finding {name}", every=0.2)
 
 
 def stored_nodes(site, server):
@@ -76,7 +76,7 @@ def test_voters_without_their_log_get_the_data_again(new_site):
     former = etcd_id(mgt3)
     lose_log(mgt3)
     mgt3.power_on()
-    wait_until(lambda: etcd_id(mgt3) != former, 60, "a new etcd on mgt3", every=0.2)
+    wait_until(lambda: etcd_id(mgt3) != former, "a new etcd on mgt3", every=0.2)
     site.wait_voters(3)
     assert mgt3.etcd.cluster_id == mgt1.etcd.cluster_id
     assert stored_nodes(site, mgt3) == stored_nodes(site, mgt1)
@@ -87,7 +87,7 @@ def test_voters_without_their_log_get_the_data_again(new_site):
     for member in members:
         member.power_on()
     for member in members:
-        wait_until(lambda m=member: "has no *.wal file" in m.collective("show").err, 60, "the cause", every=0.2)
+        wait_until(lambda m=member: "has no *.wal file" in m.collective("show").err, "the cause", every=0.2)
     shutil.rmtree(mgt1.etcd_path("data/member/wal"))
     answer = mgt1.collective("rescue", stdin="yes\n")
     assert answer.rc == 0, answer
@@ -121,7 +121,7 @@ def roll_back(site, voters, other, images, watching):
             shutil.move(images / voter.title / os.path.basename(folder), folder)
         voter.power_on()
     if not watching:
-        wait_until(voters[0].is_active, 60, "a voter to be active")
+        wait_until(voters[0].is_active, "a voter to be active")
         for i in range(60):
             voters[0].run(f"nodeattrib n1 info.note={i}")
     return former
@@ -135,9 +135,9 @@ def test_another_history_is_replaced_although_no_agent_remembers_it(new_site, tm
     former = roll_back(site, voters, other, tmp_path, watching=False)
     shutil.rmtree(other.state_dir)
     other.power_on()
-    wait_until(lambda: etcd_id(other) != former, 60, "a new etcd", every=0.2)
+    wait_until(lambda: etcd_id(other) != former, "a new etcd", every=0.2)
     site.wait_voters(*table(size))
-    wait_until(lambda: stored_nodes(site, other) == stored_nodes(site, voters[0]), 30, "the same data")
+    wait_until(lambda: stored_nodes(site, other) == stored_nodes(site, voters[0]), "the same data")
     assert_whole([*voters, other])
 
 
@@ -150,7 +150,7 @@ def test_the_learner_follows_a_voter_that_was_put_back(new_site, tmp_path, watch
     if not watching:
         mgt2.power_on()
 
-    wait_until(lambda: mgt2.raw_show()["state"] == "held", 60, "mgt2 to notice")
+    wait_until(lambda: mgt2.raw_show()["state"] == "held", "mgt2 to notice")
     assert "collective adopt" in finding(mgt2, "quorum")["remedy"]
     for verb in ("status", "show"):
         answer = mgt2.collective(verb)
@@ -158,11 +158,11 @@ def test_the_learner_follows_a_voter_that_was_put_back(new_site, tmp_path, watch
     answer = mgt2.collective("adopt")
     assert answer.rc == 0, answer
     assert glob.glob(mgt2.etcd_path("data-*/member/snap/db"))
-    wait_until(lambda: etcd_id(mgt2) != former, 60, "a new learner", every=0.2)
+    wait_until(lambda: etcd_id(mgt2) != former, "a new learner", every=0.2)
     site.wait_voters(1, 1)
     site.settled(members)
     assert_whole(members)
-    wait_until(lambda: stored_nodes(site, mgt2) == stored_nodes(site, mgt1), 30, "the same data")
+    wait_until(lambda: stored_nodes(site, mgt2) == stored_nodes(site, mgt1), "the same data")
     saved = re.search(r"/\S+/saved-[\w-]+", str(finding(mgt2, "cache")))[0]
     assert mgt2.collective("restore", "--merge", saved).rc == 0
     assert "later19" in mgt2.run("nodelist")
@@ -236,7 +236,7 @@ def test_a_site_returns_from_its_nightly_archives(new_site, tmp_path):
     out = guide.shell(rescue[0].split("# ")[1], "mgt1")
     assert "WARNING" not in out and "another" not in out, out
     guide.type(line.replace("mgt1", "mgt2") for line in unpack)
-    wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], 60, "mgt3 to be offline")
+    wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], "mgt3 to be offline")
     guide.type(invite + finish)
     site.wait_voters(3)
     assert_whole(members)

@@ -55,13 +55,20 @@ def install(machine, kind="deb"):
     return machine.run(*INSTALL[kind])
 
 
+def names_next_steps(machine, said):
+    """True if the output of an installation says what to do next. The pages that it names have to exist."""
+    guide = re.search(r"The guide is in (\S+), and begins with setup.md", said)
+    assert not guide or machine.has(f"{guide[1]}/setup.md") and machine.has(f"{guide[1]}/switching.md"), said
+    return bool(guide) and "collective hardware enable" in said and "collective invite NAME" in said
+
+
 def found(machine):
     """A collective of this machine alone, on its own etcd."""
     machine.run("systemctl", "start", "etcd")
     machine.write("/etc/confluent/collective.conf", CONFIGURATION)
     machine.run("systemctl", "restart", "collectived")
     machine.run("collective", "invite", "mgt2")
-    wait_until(lambda: "Leader: mgt1" in machine.run("collective", "show"), 15, "mgt1 to lead")
+    wait_until(lambda: "Leader: mgt1" in machine.run("collective", "show"), "mgt1 to lead")
 
 
 def installed_files(machine):
@@ -78,7 +85,7 @@ def installed_files(machine):
 
 def test_the_deb_is_installed_upgraded_and_removed(boot):
     machine = boot("mgt1")
-    install(machine)
+    assert names_next_steps(machine, install(machine))
     installed_files(machine)
     assert machine.run("collective", "show") == "Collective mode not enabled on this system\n"
     assert "There is no licence yet" in machine.run("cat", "/usr/share/doc/collective/copyright")
@@ -89,9 +96,9 @@ def test_the_deb_is_installed_upgraded_and_removed(boot):
     def active():
         return json.loads(machine.run("etcdctl", "get", "/confluent/active/mgt1", "-w", "json"))["kvs"][0]
     before, agent = active(), machine.run("systemctl", "show", "-P", "MainPID", "collectived")
-    install(machine)
+    assert not names_next_steps(machine, install(machine))
     assert machine.run("systemctl", "show", "-P", "MainPID", "collectived") != agent
-    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), 5, "the new agent")
+    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), "the new agent")
     assert active()["lease"] == before["lease"]
     assert machine.run("cat", "/etc/confluent/collective.conf") == CONFIGURATION
 
@@ -175,7 +182,7 @@ def test_the_first_package_takes_over_from_release_0_1_0(boot):
 
 def test_the_rpm_is_installed_upgraded_and_removed(boot):
     machine = boot("mgt1")
-    install(machine, "rpm")
+    assert names_next_steps(machine, install(machine, "rpm"))
     installed_files(machine)
     assert "License     : None yet: the owner has to choose one" in machine.run("rpm", "-qi", "collective")
     assert machine.run("rpm", "-qc", "collective").splitlines() == [
@@ -298,7 +305,7 @@ def test_confluent_is_installed_later(boot, kind):
     machine.write("/etc/confluent/hooks.d/started", "#!/bin/sh\ntouch /run/started\n", "0755")
     found(machine)
     assert machine.run("ls", "/etc/collective") == ""
-    wait_until(lambda: machine.has("/run/started"), 15, "the hook to have run")
+    wait_until(lambda: machine.has("/run/started"), "the hook to have run")
     machine.run("rm", "/run/started")
 
     machine.write("/root/c.spec", CONFLUENT_SPEC)
@@ -306,7 +313,7 @@ def test_confluent_is_installed_later(boot, kind):
     assert machine.run("ls", "/etc/confluent") == "collective.conf\n"
     assert machine.run("stat", "-c", "%a %U", "/etc/collective") == "700 root\n"
     assert machine.run("find", "/etc/collective", "!", "-user", "root") == ""
-    wait_until(lambda: machine.has("/run/started"), 15, "the hook to have run from its new place")
+    wait_until(lambda: machine.has("/run/started"), "the hook to have run from its new place")
     ours, theirs = "/usr/share/collective/bin/collective\n", "/opt/confluent/bin/nodelist\n"
     assert machine.run("bash", "-lc", "command -v collective nodelist") == ours + theirs
     login = "foreach f (/etc/profile.d/*.csh)\nsource $f\nend\nunalias *\nwhich collective nodelist\n"
@@ -314,14 +321,14 @@ def test_confluent_is_installed_later(boot, kind):
     pages = "/usr/share/collective/man/man1/collective.1\n/opt/confluent/share/man/man1/nodepower.1\n"
     assert machine.run("bash", "-lc", "man -w collective nodepower") == pages
     assert machine.run("tcsh", "-f", stdin=login.replace("which collective nodelist", "man -w collective nodepower")) == pages
-    wait_until(lambda: "Leader: mgt1" in machine.run("bash", "-lc", "collective show"), 15, "mgt1 to lead")
+    wait_until(lambda: "Leader: mgt1" in machine.run("bash", "-lc", "collective show"), "mgt1 to lead")
 
     # the four files restore the member from either folder
     machine.run("tar", "-czf", "/root/mgt1.tar.gz", "-C", "/etc/collective", *KEYS)
     for folder in ("/etc/confluent", "/etc/collective"):
         machine.shell(f"systemctl stop collectived; rm -r /etc/collective/*; tar -xpzf /root/mgt1.tar.gz -C {folder};"
                       "systemctl start collectived")
-        wait_until(lambda: "Leader: mgt1" in machine.run("collective", "show"), 30, "mgt1 to lead")
+        wait_until(lambda: "Leader: mgt1" in machine.run("collective", "show"), "mgt1 to lead")
         assert machine.run("ls", "/etc/confluent") == "collective.conf\n"
 
 
@@ -347,16 +354,16 @@ def test_a_hook_may_do_what_root_may(boot):
     machine.write("/etc/confluent/hooks.d/manager-lost", "#!/bin/sh\necho 'no such switch'; exit 3\n", "0755")
     etcd = machine.run("systemctl", "show", "-P", "MainPID", "etcd")
     machine.run("nodedefine", "n1-n3", "collective.manager=mgt1")
-    wait_until(lambda: machine.has("/var/lib/site/background"), 15, "the hook to have run")
+    wait_until(lambda: machine.has("/var/lib/site/background"), "the hook to have run")
     assert machine.run("cat", "/var/lib/site/nodes") == "n1\nn2\nn3\n"
     assert "192.0.2.7/32" in machine.run("ip", "address", "show", "dev", "lo")
     assert machine.run("systemctl", "show", "-P", "MainPID", "etcd") != etcd
-    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), 15, "etcd to be back")
+    wait_until(lambda: "Quorum: True" in machine.run("collective", "show"), "etcd to be back")
     assert re.search(r"manager-gained: /root/gained, .* ok",
                      machine.run("collective", "show", "-v"))
     machine.run("noderemove", "n3")
     wait_until(lambda: "failed (exited with status 3), said no such switch" in machine.run(
-        "collective", "show", "-v"), 15, "the other hook to fail")
+        "collective", "show", "-v"), "the other hook to fail")
     machine.run("systemctl", "stop", "collectived")
     machine.shell("kill -0 $(cat /var/lib/site/background)")
     machine.run("systemctl", "start", "collectived")

@@ -14,6 +14,7 @@ from harness.booted_trio import make_servers  # noqa: F401 (a fixture)
 from harness.installer import together
 from harness.machine import RELEASE, of_the_release, package
 from harness.paths import TOP
+from harness.playbook import PLAY
 from harness.process import Process
 from harness.required import missing
 from harness.standin_machine import HOME, Server, make_follower
@@ -68,7 +69,7 @@ class Controller:
         main = {"nodegroups": {"everything": {}}, "nodes": dict.fromkeys(nodes, NODE)}
         server.write("/etc/confluent-dump", json.dumps({"main": main}))
         make_follower(server).run("systemctl", "enable", "--now", "confluent")
-        wait_until(lambda: server.has(HOME), 20, "confluent to answer")
+        wait_until(lambda: server.has(HOME), "confluent to answer")
 
     def restart_rebooted(self, rebooted):
         """A container ends where a server would boot again."""
@@ -92,7 +93,7 @@ class Controller:
         """Only installs the package, on mgt1. Returns Ansible's output."""
         ansible = self.start("--limit", "mgt1", "--tags", "package", "-e", json.dumps(variables))
         try:
-            wait_until(lambda: not ansible.running, 300, "the playbook to end")
+            wait_until(lambda: not ansible.running, "the playbook to end", deadline=PLAY)
         finally:
             ansible.kill()
             print(ansible.text)
@@ -105,8 +106,8 @@ class Controller:
         try:
             while ansible.running:
                 self.restart_rebooted(rebooted)
-                wait_until(lambda: not all(p.running for p in (ansible, *self.processes())), 900,
-                           "the playbook to end, or a server to reboot")
+                wait_until(lambda: not all(p.running for p in (ansible, *self.processes())),
+                           "the playbook to end, or a server to reboot", deadline=PLAY)
         finally:
             ansible.kill()
             print("\n".join(line[:600] for line in ansible.text.splitlines()))

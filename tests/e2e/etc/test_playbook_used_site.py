@@ -43,7 +43,7 @@ def wait_said(server, command, text, said=True):
         texts = "\n".join(row["text"] for row in report["findings"])
         assert (text in texts) == said, texts
         return True
-    wait_until(holds, 120, f"{command} {'to say' if said else 'not to say'} '{text}'", every=2)
+    wait_until(holds, f"{command} {'to say' if said else 'not to say'} '{text}'", every=2)
 
 
 @pytest.mark.takes(150)

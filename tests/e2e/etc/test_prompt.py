@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.paths import TOP
 from harness.required import missing
@@ -101,7 +102,7 @@ class Server:
                "HISTCONTROL": "ignoreboth"}
         login = "".join(f"source ./{name}\n" for name in self.profile)
         said = subprocess.run(SHELLS[self.shell], cwd=self.root, env=env, input=f"{login}{lines}\n", text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60, check=False).stdout
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=EVENTUALLY, check=False).stdout
         return "".join(line for line in said.splitlines(True) if not line.startswith("bash-"))
 
 

@@ -2,3 +2,7 @@
 
 Nothing here reaches beyond this machine, and every process that it starts is ended by its own process
 id. Hosts on a wire (netns.py) need root; all the rest needs the loopback interface only."""
+
+# Seconds after which a test gives up on something that has to happen eventually. It only ends a test that would hang, so no
+# machine is too slow for it. A test names another time only if that time is what it tests.
+EVENTUALLY = 240

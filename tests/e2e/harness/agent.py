@@ -6,6 +6,7 @@ import re
 import subprocess
 import time
 
+from . import EVENTUALLY
 from .ports import free_port
 from .process import Died, Process
 from .wait import wait_until
@@ -60,7 +61,7 @@ def run_command(program, *args, socket, stdin="", env=None, command=COMMAND):
     """The same, waited for: (exit status, standard output, standard error)."""
     process = spawn_command(program, *args, socket=socket, stdin=subprocess.PIPE, env=env or {},
                             command=command)
-    out, err = process.communicate(stdin, timeout=60)
+    out, err = process.communicate(stdin, timeout=EVENTUALLY)
     return process.returncode, out, err
 
 
@@ -147,7 +148,7 @@ class Agent:
                                cwd=self.home)
         self.log.append(self.process)
         if wait:
-            wait_until(self.answers, 60, f"{self.title} to answer on its socket")
+            wait_until(self.answers, f"{self.title} to answer on its socket")
         return self
 
     def answers(self):
@@ -195,7 +196,7 @@ class Agent:
 
     # its commands
 
-    def collective(self, *args, stdin=None, timeout=60, env=None):
+    def collective(self, *args, stdin=None, timeout=EVENTUALLY, env=None):
         self.check_alive()
         argv = [self.command, "-s", self.socket, *args]
         started = time.monotonic()
@@ -242,12 +243,12 @@ class Agent:
         assert answer.rc == 0, answer
         return json.loads(answer.out)
 
-    def ask(self, operation, timeout=30, **members):
+    def ask(self, operation, timeout=EVENTUALLY, **members):
         """One operation of the collective over the socket, without the cost of a command."""
         with self.session(timeout=timeout) as session:
             return session.collective(operation=operation, **members)
 
-    def request(self, operation, path, parameters=None, timeout=30):
+    def request(self, operation, path, parameters=None, timeout=EVENTUALLY):
         """A request for nodes or groups over the socket; the frames of its answer."""
         with self.session(timeout=timeout) as session:
             return session.ask(operation, path, parameters)
@@ -255,7 +256,7 @@ class Agent:
     def read(self, path):
         """The resource as one object, and whether it may be outdated."""
         found = {}
-        with self.session(timeout=30) as session:
+        with self.session(timeout=EVENTUALLY) as session:
             session.send({"operation": "retrieve", "path": path})
             while "_requestdone" not in (frame := session.receive()):
                 found.update(frame)
@@ -300,17 +301,17 @@ class Agent:
         return (facts.get("quorum") and facts.get("state") == "active" and
                 facts["name"] in [facts["leader"], *facts["active"]])
 
-    def knows(self, revision, deadline=60):
+    def knows(self, revision, deadline=EVENTUALLY):
         """Waits until its copy of the database has this revision of etcd."""
-        wait_until(lambda: int(self.raw_show(True)["database"]["revision"]) >= revision, deadline,
-                   f"{self.title} to know revision {revision}")
+        wait_until(lambda: int(self.raw_show(True)["database"]["revision"]) >= revision,
+                   f"{self.title} to know revision {revision}", deadline=deadline)
 
     def has_quorum(self):
         return self.raw_show()["quorum"]
 
-    def loses_quorum(self, deadline=60):
+    def loses_quorum(self):
         """Waits for that."""
-        wait_until(lambda: not self.has_quorum(), deadline, f"{self.title} to lose its quorum")
+        wait_until(lambda: not self.has_quorum(), f"{self.title} to lose its quorum")
 
     def session(self, **kwargs):
         self.check_alive()

@@ -8,7 +8,7 @@ from .wait import wait_until
 
 def collective(member, *args, rc=0, **kwargs):
     """A command of `collective` that may take long, and its exit status."""
-    answer = member.collective(*args, timeout=120, **kwargs)
+    answer = member.collective(*args, **kwargs)
     assert answer.rc == rc, answer
     return answer
 
@@ -28,4 +28,4 @@ def change_key(member):
     """Returns when the member's bundle has only the new collective key."""
     key = member.ask("rekey")["key"]
     wait_until(lambda: [member.ask("rekey", query=True)[fact] for fact in ("key", "stage")] == [key, "idle"],
-               120, "the former key to be dropped")
+               "the former key to be dropped")

@@ -8,6 +8,7 @@ import urllib.error
 import urllib.request
 from typing import Any
 
+from . import EVENTUALLY
 from .ports import free_port
 from .process import Process
 from .required import missing
@@ -31,7 +32,7 @@ class Browser:
         self.driver = Process("chromedriver", [driver, f"--port={port}"])
         flags = [*FLAGS, f"--user-data-dir={folder}", *(["--no-sandbox"] if os.getuid() == 0 else [])]
         try:
-            wait_until(lambda: self.call("GET", "/status")["ready"], 60, "chromedriver to be ready")
+            wait_until(lambda: self.call("GET", "/status")["ready"], "chromedriver to be ready")
             session = self.call("POST", "/session", capabilities={"alwaysMatch": {
                 "goog:chromeOptions": {"binary": chromium, "args": flags}, "goog:loggingPrefs": {"browser": "ALL"}}})
         except BaseException:
@@ -42,7 +43,8 @@ class Browser:
     def call(self, method: str, path: str, **parameters: Any) -> Any:
         body = json.dumps(parameters).encode() if method == "POST" else None
         try:
-            with DIRECT.open(urllib.request.Request(self.url + path, body, method=method), timeout=120) as answer:
+            request = urllib.request.Request(self.url + path, body, method=method)
+            with DIRECT.open(request, timeout=EVENTUALLY) as answer:
                 return json.load(answer)["value"]
         except urllib.error.HTTPError as error:
             raise RuntimeError(f"{path}: {error.read().decode()}") from None

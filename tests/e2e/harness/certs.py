@@ -3,9 +3,11 @@
 import os
 import subprocess
 
+from . import EVENTUALLY
+
 
 def _openssl(folder, *args):
-    subprocess.run(["openssl", *args], cwd=folder, check=True, capture_output=True, timeout=30)
+    subprocess.run(["openssl", *args], cwd=folder, check=True, capture_output=True, timeout=EVENTUALLY)
 
 
 class Authority:

@@ -17,13 +17,13 @@ import shutil
 import threading
 import time
 
-from . import detached
+from . import EVENTUALLY, detached
 from .load import Load
 from .own import table
 from .wait import NOT_YET, Timeout, wait_until
 from .wal import member_of
 
-RECOVERY = 60  # seconds; a busy machine needs some of them
+RECOVERY = 60  # seconds in which writes have to work again after a fault has ended
 
 
 # ---- faults: begin(journey, server), end(journey, server) ----
@@ -188,7 +188,7 @@ class Journey:
         end(self, server)
         self.site.note(f"{server.title} is well again")
         try:
-            self.load.goes_on(RECOVERY, 1)
+            self.load.goes_on(1)
         except Timeout as error:
             raise AssertionError(f"after {self.faults[-1]}: {error}") from error
 
@@ -213,7 +213,7 @@ class Journey:
                         self.break_one(title, state, subject)
                         left = None
                 if left is None:
-                    left = time.monotonic() + 2 * RECOVERY
+                    left = time.monotonic() + EVENTUALLY
                 if doing.over and self.is_complete():
                     return
                 time.sleep(0.02)
@@ -240,9 +240,9 @@ class Journey:
     def judge(self, replaced=()):
         """After a change. replaced: the servers whose etcd members may be others now."""
         for server in self.members:
-            wait_until(server.answers, RECOVERY, f"{server.title} to answer on its socket")
-        self.site.settled(self.members, RECOVERY)
-        self.site.wait_voters(*self.table(), deadline=RECOVERY)
+            wait_until(server.answers, f"{server.title} to answer on its socket")
+        self.site.settled(self.members)
+        self.site.wait_voters(*self.table())
         listed = {int(m["ID"]): m for m in self.listed()}
         lost = [f"{title} ({member:x})" for member, title in self.ids.items()
                 if member not in listed and title not in {s.title for s in replaced}]
@@ -345,7 +345,7 @@ class Journey:
             return True
         self.change("the collective key is changed", self.random.choice(self.members), act)
         for member in self.members:
-            wait_until(lambda m=member: is_over(m), 2 * RECOVERY, f"{member.title} to know of no change of the key")
+            wait_until(lambda m=member: is_over(m), f"{member.title} to know of no change of the key")
         self.judge()
 
     def move(self):

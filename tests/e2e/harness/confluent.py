@@ -28,6 +28,7 @@ import time
 
 import pytest
 
+from . import EVENTUALLY
 from .agent import Answer
 from .follower_link import spawn
 from .netns import why_not
@@ -166,7 +167,7 @@ class System:
         """One of its files, for the test."""
         return pathlib.Path(f"/proc/{self.holder.pid}/root{path}")
 
-    def ask(self, *argv, stdin="", timeout=120):
+    def ask(self, *argv, stdin="", timeout=EVENTUALLY):
         started = time.monotonic()
         done = subprocess.run([*self.enter, *ENVIRONMENT, *argv], input=stdin, capture_output=True, text=True,
                               timeout=timeout, check=False)
@@ -187,11 +188,11 @@ class System:
         return answer
 
     def close(self):
-        self.holder.communicate(timeout=30)
+        self.holder.communicate(timeout=EVENTUALLY)
         self.names.close()
 
 
-def at_debug_socket(home, line, timeout=60):
+def at_debug_socket(home, line, timeout=EVENTUALLY):
     """Has confluent run a line of Python that prints "result: JSON", and returns that value."""
     with socket.socket(socket.AF_UNIX) as debug:
         debug.settimeout(timeout)
@@ -242,10 +243,10 @@ class Confluent:
         self.process = None
 
     def wait(self):
-        wait_until(lambda: self.ask("retrieve", "/nodes/") is not None, 120, "confluent to answer", every=0.2)
+        wait_until(lambda: self.ask("retrieve", "/nodes/") is not None, "confluent to answer", every=0.2)
         return self
 
-    def ask(self, operation, path, parameters=None, timeout=60):
+    def ask(self, operation, path, parameters=None, timeout=EVENTUALLY):
         with Session(self.socket, timeout) as session:
             return session.ask(operation, path, parameters)
 
@@ -256,7 +257,7 @@ class Confluent:
         """Standard output of a command that sees confluent's folders at their usual places."""
         return self.system.run("unshare", "--mount", "sh", "-euc", PLACES + 'shift; exec "$@"', "sh", self.home, *argv)
 
-    def send_http(self, method, path, headers=None, body=None, timeout=60):
+    def send_http(self, method, path, headers=None, body=None, timeout=EVENTUALLY):
         """As the web server in front of it; the connection, which has the answer."""
         connection = http.client.HTTPConnection("127.0.0.1", 4005)
         connection.sock = self.system.host.run(socket.socket)
@@ -275,7 +276,7 @@ class Confluent:
             answer = connection.getresponse()
             return answer.status, answer.read()
 
-    def inside(self, function, *args, timeout=60):
+    def inside(self, function, *args, timeout=EVENTUALLY):
         """The result of a function of confluent_inside.py, which confluent runs for its debug socket."""
         line = ("import sys; sys.path += {'/run/confluent'} - {*sys.path}; "
                 f"__import__('confluent_inside').call({json.dumps([function, *args])!r})\n")

@@ -92,7 +92,8 @@ class Control:
 
     def see(self, devices):
         def settle():
-            wait_until(lambda: not self.inside("is_detecting"), self.timeout, "confluent to examine the devices")
+            wait_until(lambda: not self.inside("is_detecting"),
+                       "confluent to examine the devices", deadline=self.timeout)
         settle()
         self.inside("forget_devices")
         pairs = list(devices.items())
@@ -103,7 +104,8 @@ class Control:
 
     def write(self, function, *args):
         number = self.inside("begin_write", function, *args)
-        return wait_until(lambda: self.inside("end_of_write", number), self.timeout, f"the answer to {function}")[0]
+        return wait_until(lambda: self.inside("end_of_write", number),
+                          f"the answer to {function}", deadline=self.timeout)[0]
 
     def replay(self, action, words):
         """Without a request for the action, confluent sends the recorded writes."""
@@ -121,7 +123,7 @@ class Control:
         def is_seen():
             self.offer(node, bytes.fromhex(mac.replace(":", "")))
             return mac.replace(":", "-") in repr(self.confluent.ask("retrieve", "/discovery/by-mac/"))
-        wait_until(is_seen, self.timeout, f"confluent to see {mac}")
+        wait_until(is_seen, f"confluent to see {mac}", deadline=self.timeout)
         frames = self.confluent.ask("update", f"/discovery/by-mac/{mac.replace(':', '-')}", {"node": node})
         return next((["ValueError", frame["error"]] for frame in frames if "error" in frame), None)
 

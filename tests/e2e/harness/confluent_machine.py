@@ -12,6 +12,7 @@ import socketserver
 import subprocess
 import tempfile
 
+from . import EVENTUALLY
 from .confluent import CONFLUENT, Bmc, NameServer, version
 from .follower_link import spawn
 from .machine import RELEASE, Machine
@@ -122,7 +123,7 @@ class Server(Machine):
         return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
                 [f"--directory={root}", *binds, f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
 
-    def session(self, timeout=60):
+    def session(self, timeout=EVENTUALLY):
         """At the socket that commands use."""
         return Session(f"/proc/{self._first_process()}/root/run/confluent/api.sock", timeout)
 

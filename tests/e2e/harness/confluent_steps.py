@@ -2,7 +2,6 @@
 
 from .wait import wait_until
 
-DEADLINE = 120  # seconds
 # With confluent's own code, and the master key in its own database.
 SIGN = """setpriv --reuid confluent --regid confluent --clear-groups \
 env PYTHONPATH=/opt/confluent/lib/python python3 -c '
@@ -15,7 +14,7 @@ subprocess.run(["ssh-keygen", "-y", "-P", phrase, "-f", "/etc/confluent/ssh/ca"]
 
 
 def repeat(server, line):
-    return wait_until(lambda: [server.type(line)], DEADLINE, f"{server.name}# {line}", every=1)[0]
+    return wait_until(lambda: [server.type(line)], f"{server.name}# {line}", every=1)[0]
 
 
 def enable(server):

@@ -11,16 +11,17 @@ import ssl
 import struct
 import subprocess
 
+from . import EVENTUALLY
 from .confluent import CONFLUENT
 from .confluents import RealConfluents, StandIns
 from .follower_link import spawn
-from .following import DEADLINE, RealServer, Server
+from .following import RealServer, Server
 from .required import missing
 from .wait import wait_until
 
 
 def run(*argv, **kwargs):
-    subprocess.run([str(word) for word in argv], check=True, capture_output=True, timeout=30, **kwargs)
+    subprocess.run([str(word) for word in argv], check=True, capture_output=True, timeout=EVENTUALLY, **kwargs)
 
 
 def newc(name, data):
@@ -205,7 +206,7 @@ class Deployers(StandIns):
         """Nobody deploys yet."""
         self.site.start_servers(size)
         for server in self.site.servers:
-            wait_until(lambda server=server: server.state()["following"] and server.state()["uuid"], DEADLINE,
+            wait_until(lambda server=server: server.state()["following"] and server.state()["uuid"],
                        f"{server} to follow")
 
     def deploy(self):
@@ -220,7 +221,7 @@ class Deployers(StandIns):
         shutil.copytree(first.files, self.original / "files", symlinks=True)
         self.restore()
         for server in self.site.servers:
-            wait_until(server.listens, DEADLINE, f"{server} to listen for nodes", every=0.2)
+            wait_until(server.listens, f"{server} to listen for nodes", every=0.2)
 
     def restore(self):
         """As after deploy()."""

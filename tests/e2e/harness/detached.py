@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+from . import EVENTUALLY
 from .process import state_of
 
 AGENT, SUPERVISOR, ETCD = KINDS = "agent", "supervisor", "etcd"  # each starts the next one
@@ -99,7 +100,7 @@ def find(folder, kind=None):
 
 def kill(folder):
     """All of them, at once."""
-    end = time.monotonic() + 10
+    end = time.monotonic() + EVENTUALLY
     left = find(folder)
     while left:
         for one in sorted(left, key=lambda p: KINDS.index(p.kind)):
@@ -137,4 +138,4 @@ class Warden:
         self.popen = subprocess.Popen(["sh", "-c", script, subject], stdin=subprocess.PIPE, start_new_session=True)
 
     def close(self):
-        self.popen.communicate(b"\n", timeout=10)
+        self.popen.communicate(b"\n", timeout=EVENTUALLY)

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import time
 
+from . import EVENTUALLY
 from .certs import Authority
 from .etcdclient import EtcdClient, b64, prefix_end
 from .ports import free_port
@@ -28,8 +29,7 @@ def etcd_binary(which="default"):
 
 
 def etcd_version(binary):
-    text = subprocess.run([binary, "--version"], capture_output=True, text=True, timeout=10,
-                          check=True).stdout
+    text = subprocess.run([binary, "--version"], capture_output=True, text=True, timeout=EVENTUALLY, check=True).stdout
     return re.search(r"etcd Version: (\S+)", text).group(1)
 
 
@@ -172,10 +172,10 @@ class EtcdCluster:
             member.start()
         self.wait_healthy()
 
-    def wait_healthy(self, deadline=60):
+    def wait_healthy(self):
         for member in self.members:
             if member.running:
-                wait_until(member.healthy, deadline, f"etcd {member.name} to serve")
+                wait_until(member.healthy, f"etcd {member.name} to serve")
 
     def enable_auth(self):
         c = self.client
@@ -204,8 +204,8 @@ class EtcdCluster:
                 return member
         return None
 
-    def wait_leader(self, deadline=60):
-        return wait_until(self.leader, deadline, "etcd to have a leader")
+    def wait_leader(self):
+        return wait_until(self.leader, "etcd to have a leader")
 
     def fill_up(self):
         """Writes until etcd raises its alarm NOSPACE. Meant for clusters with the flags SMALL."""

@@ -2,8 +2,8 @@
 
 from .wait import wait_until
 
-# Each finding comes, and goes, within this time.
-DEADLINE = 30
+# Seconds in which a finding has to come, and to go. For the few that take longer by design, pass EVENTUALLY.
+PROMPTLY = 30
 
 
 def findings(member, wanted=None, about=None):
@@ -12,12 +12,13 @@ def findings(member, wanted=None, about=None):
             if wanted in (None, row["id"]) and about in (None, row["member"])]
 
 
-def wait_finding(member, wanted, about=None, deadline=DEADLINE):
-    return wait_until(lambda: findings(member, wanted, about), deadline, f"{member.title} to report {wanted}")[0]
+def wait_finding(member, wanted, about=None, deadline=PROMPTLY):
+    return wait_until(lambda: findings(member, wanted, about),
+                      f"{member.title} to report {wanted}", deadline=deadline)[0]
 
 
-def wait_no_finding(member, wanted=None, about=None, deadline=DEADLINE):
+def wait_no_finding(member, wanted=None, about=None, deadline=PROMPTLY):
     def gone():
         assert findings(member, wanted, about) == []
         return True
-    wait_until(gone, deadline, f"{member.title} to report no {wanted or 'finding'}")
+    wait_until(gone, f"{member.title} to report no {wanted or 'finding'}", deadline=deadline)

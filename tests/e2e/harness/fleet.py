@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 
+from . import EVENTUALLY
 from .checker import CANDIDATES, MANAGER, State, judge
 from .etcdclient import Key, b64, prefix_end
 from .wait import Timeout, wait_until
@@ -97,7 +98,7 @@ class Recorder(threading.Thread):
             if kind == "PUT":
                 self.counts[key.value] += 1
 
-    def wait(self, condition, deadline, what):
+    def wait(self, condition, what, deadline=EVENTUALLY):
         """condition() is looked at with each event; its value, once that is true."""
         end = time.monotonic() + deadline
         with self.changed:
@@ -166,7 +167,7 @@ class Fleet:
         revision = self.world.etcd.revision()
         for one in self.members:
             one.knows(revision)
-        self.recorder.wait(lambda: self.left(member) == self.count, 30, "all nodes to be there")
+        self.recorder.wait(lambda: self.left(member) == self.count, "all nodes to be there")
         return written
 
     # who has what
@@ -185,10 +186,10 @@ class Fleet:
         titles = {title(n) for n in names}
         return sorted(n for n, m in self.managers().items() if m in titles)
 
-    def left_by(self, *names, deadline=60):
+    def left_by(self, *names, deadline=EVENTUALLY):
         """Waits until nobody of these manages a node; the time of the change that did it."""
-        self.recorder.wait(lambda: not self.left(*names), deadline,
-                           f"the nodes of {[title(n) for n in names]} to have other managers")
+        self.recorder.wait(lambda: not self.left(*names),
+                           f"the nodes of {[title(n) for n in names]} to have other managers", deadline)
         last = [stamp for stamp, _, _, key in self.recorder.events
                 if key.key.endswith("/" + MANAGER)]
         return last[-1] if last else time.monotonic()
@@ -197,7 +198,7 @@ class Fleet:
         """How many nodes these have."""
         return sum(self.recorder.counts[title(n)] for n in names)
 
-    def moves_begun(self, deadline=60, since=None, leader=None):
+    def moves_begun(self, deadline=EVENTUALLY, since=None, leader=None):
         """Waits for the first move after revision `since` (now); the entry of history it came with."""
         since = self.recorder.revision if since is None else since
         prefix = self.prefix + "history/"
@@ -209,7 +210,7 @@ class Fleet:
                     if entry.get("moves") and leader in (None, entry.get("by")):
                         return entry
             return None
-        return self.recorder.wait(begun, deadline, "a leader to move nodes")
+        return self.recorder.wait(begun, "a leader to move nodes", deadline)
 
     def spread_evenly(self, *among):
         """The nodes are where the least loaded candidate would have got them: the loads of these
@@ -259,4 +260,4 @@ def raft_leader_to(world, target):
     status = world.etcd.status_at(target.url)
     world.cluster.client_of([leader.url]).call(
         "/v3/maintenance/transfer-leadership", {"targetID": status["header"]["member_id"]}, 10)
-    wait_until(lambda: world.cluster.leader() is target, 10, f"etcd {target.name} to lead")
+    wait_until(lambda: world.cluster.leader() is target, f"etcd {target.name} to lead")

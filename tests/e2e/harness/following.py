@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 
+from . import EVENTUALLY
 from .agent import AGENT
 from .confluent import Confluent, System, version as installed_version
 from .confluent_control import Control
@@ -21,20 +22,18 @@ from .process import Service, check_services
 from .wait import holds_for, wait_until
 from .wire import Session
 
-DEADLINE = 40  # seconds; it includes a start of confluent and its pause between attempts to connect
-
 
 def make_certificate(folder):
     os.makedirs(folder, exist_ok=True)
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:secp384r1", "-nodes",
                     "-subj", "/CN=confluent", "-days", "30", "-keyout", "privkey.pem", "-out", "srvcert.pem"],
-                   cwd=folder, check=True, capture_output=True, timeout=30)
+                   cwd=folder, check=True, capture_output=True, timeout=EVENTUALLY)
 
 
 def start_bridge(agent, program=None):
     """Returns the process when it is ready, as systemd does. Before that, SIGTERM would kill it."""
     process = Service("bridge", [*agent.enter, program or agent.program, "-c", agent.config_file, "--bridge"])
-    process.wait_for_line("ready for the agent", DEADLINE)
+    process.wait_for_line("ready for the agent")
     return process
 
 
@@ -106,7 +105,7 @@ class Server:
     def connect(self, address="127.0.0.1", folder=None):
         """TLS from this server to its agent's port, with the certificate in that folder."""
         target = address, self.agent.port
-        plain = self.host.connect(target, DEADLINE) if self.host else socket.create_connection(target, DEADLINE)
+        plain = self.host.connect(target, EVENTUALLY) if self.host else socket.create_connection(target, EVENTUALLY)
         return Frames(tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3", folder).wrap_socket(plain))
 
     def log_in(self, user, password):
@@ -156,7 +155,7 @@ class Server:
 
     # its confluent
 
-    def control(self, method, *args, timeout=DEADLINE):
+    def control(self, method, *args, timeout=EVENTUALLY):
         """See follower.Control."""
         with Session(self.socket + ".control", timeout, greet=False) as session:
             session.send([method, *args])
@@ -165,7 +164,7 @@ class Server:
     @contextlib.contextmanager
     def requested(self, *request):
         """Sends a node's request, also to a confluent that is stopped. Yields a function that waits for the status."""
-        with Session(self.socket + ".control", DEADLINE, greet=False) as session:
+        with Session(self.socket + ".control", EVENTUALLY, greet=False) as session:
             session.send(["request", *request])
             yield lambda: session.receive()[0]
 
@@ -188,7 +187,7 @@ class Server:
 
     def has(self, node, attribute, value):
         """Waits for that."""
-        wait_until(lambda: self.value(node, attribute) == value, DEADLINE, f"{self} to have {node} {attribute}={value}")
+        wait_until(lambda: self.value(node, attribute) == value, f"{self} to have {node} {attribute}={value}")
 
     def has_consoles(self, *nodes):
         """Waits until these are open, and no others."""
@@ -196,7 +195,7 @@ class Server:
             consoles = self.state()["consoles"]
             assert consoles == sorted(nodes), consoles
             return True
-        wait_until(exactly, DEADLINE, f"{self} to have the consoles {nodes}")
+        wait_until(exactly, f"{self} to have the consoles {nodes}")
 
     def wait_idle(self):
         """The real confluent stores a change first. It then starts or ends a console handler for each node, which
@@ -205,11 +204,11 @@ class Server:
             holds_for(lambda: self.process("confluent").state() == "S", 0.3, "confluent sleeps", every=0.01)
             return True
         # 4.0 computes several seconds for 600 nodes, and on a busy machine gets a fraction of a processor.
-        wait_until(is_idle, 3 * DEADLINE, f"confluent on {self} to be idle")
+        wait_until(is_idle, f"confluent on {self} to be idle")
 
     def ask(self, operation, path, parameters=None):
         """A request at confluent's own socket, as its web API makes them."""
-        with Session(self.socket, DEADLINE) as session:
+        with Session(self.socket, EVENTUALLY) as session:
             return session.ask(operation, path, parameters)
 
     def error(self, node):
@@ -242,12 +241,13 @@ class RealServer(Server):
     def start_confluent(self):
         return self.confluent.start()
 
-    def control(self, method, *args, timeout=DEADLINE):
+    def control(self, method, *args, timeout=EVENTUALLY):
         return getattr(Control(self.confluent, self.outside, timeout), method)(*args)
 
     @contextlib.contextmanager
     def requested(self, *request):
-        with contextlib.closing(Control(self.confluent, self.outside, DEADLINE).begin_request(*request)) as connection:
+        control = Control(self.confluent, self.outside, EVENTUALLY)
+        with contextlib.closing(control.begin_request(*request)) as connection:
             yield lambda: connection.getresponse().status
 
     def lose_database(self):

@@ -7,6 +7,7 @@ import pathlib
 import subprocess
 import sys
 
+from . import EVENTUALLY
 from .following import start_bridge
 from .guard import LIST, Group, Guard
 from .process import Service
@@ -53,14 +54,14 @@ class FollowingServices(Services):
 
     def control(self, method, *args):
         """See follower.Control."""
-        with Session(self.socket + ".control", 30, greet=False) as session:
+        with Session(self.socket + ".control", EVENTUALLY, greet=False) as session:
             session.send([method, *args])
             return session.receive()[0]
 
     def make_certificate(self):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:secp384r1", "-nodes",
                         "-subj", "/CN=confluent", "-days", "7300", "-keyout", "privkey.pem", "-out", "srvcert.pem"],
-                       cwd=self.server.config_dir, check=True, capture_output=True, timeout=30)
+                       cwd=self.server.config_dir, check=True, capture_output=True, timeout=EVENTUALLY)
 
     def _follows(self):
         settings = pathlib.Path(self.server.path("service.cfg"))
@@ -87,7 +88,7 @@ class FollowingServices(Services):
             *self.enter_network, sys.executable, "-m", "harness.follower", self.socket, server.config_dir, str(PORT),
             str(server.port), "3.15.6"], cwd=pathlib.Path(__file__).parents[1])
         self.group.add(self.processes[CONFLUENT])
-        wait_until(lambda: self.control("state")["following"], 60, "confluent to follow")
+        wait_until(lambda: self.control("state")["following"], "confluent to follow")
         # confluent writes its list of members when it has loaded the database
         pathlib.Path(server.path("cfg", "collective")).touch()
 

@@ -53,7 +53,7 @@ class Group:
     def remove(self):
         """Its processes have ended, or end now."""
         if self.real:
-            wait_until(self._removed, 10, f"{self.path} to be empty")
+            wait_until(self._removed, f"{self.path} to be empty")
 
     def _removed(self):
         os.rmdir(self.path)
@@ -71,7 +71,7 @@ class Guard:
 
     def start(self):
         self.process = Service("guard", self.argv)
-        self.process.wait_for_line("ready to end", 15)
+        self.process.wait_for_line("ready to end")
 
     def deadline(self):
         """As it is stored, in seconds; 0: there is none."""
@@ -81,7 +81,7 @@ class Guard:
     def wait_until_idle(self):
         """Call it before a restart of the program. The guard kills until it has seen the group empty, so it would also
         kill a successor that comes within milliseconds. On a real server, RestartSec= separates the two."""
-        wait_until(lambda: self.process.dead or self.process.stopped or not 0 < self.deadline() <= boottime(), 30,
+        wait_until(lambda: self.process.dead or self.process.stopped or not 0 < self.deadline() <= boottime(),
                    "the guard to finish its kill")
 
     def send(self, data, answered=True):

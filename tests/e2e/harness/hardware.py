@@ -2,6 +2,7 @@
 
 import os
 
+from . import EVENTUALLY
 from .standin import StandIn
 
 
@@ -25,7 +26,7 @@ def with_programs(world, *args, **options):
 def managed(members, count):
     """Creates n1, n2, …; the first third is managed by mgt1, and so on. {node: its manager}"""
     managers = {}
-    with members[0].session(timeout=60) as session:
+    with members[0].session(timeout=EVENTUALLY) as session:
         for number, member in enumerate(members):
             first, last = count * number // 3 + 1, count * (number + 1) // 3
             managers |= {f"n{i}": member.title for i in range(first, last + 1)}

@@ -22,7 +22,6 @@ class BuiltIn:
 
     ttl = LONG_TTL
     short_ttl = 8  # each server has an etcd to run, too
-    settle_timeout = 120
 
     def __init__(self, installed=("default",), **options):
         self.installed, self.options = installed, options
@@ -86,7 +85,6 @@ class External:
 
     ttl = LONG_TTL
     short_ttl = 5
-    settle_timeout = 60
     options = {}
 
     def __init__(self, size=1, together=False, **cluster):

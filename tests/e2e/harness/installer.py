@@ -4,8 +4,8 @@ import concurrent.futures
 import contextlib
 import os
 
+from . import EVENTUALLY
 from .follower import crypt
-from .following import DEADLINE
 from .node_key import Handshake, Refused
 from .required import missing
 
@@ -48,13 +48,13 @@ class Installer:
         self.key = None
         self.staged = False
 
-    def ask(self, server, method, *args, timeout=DEADLINE):
+    def ask(self, server, method, *args, timeout=EVENTUALLY):
         try:
             return server.control(method, self.name, *args, timeout=timeout)
         except OSError:
             return None
 
-    def new_key(self, server, timeout=DEADLINE):
+    def new_key(self, server, timeout=EVENTUALLY):
         """A key that the server has accepted, or None."""
         key = os.urandom(16).hex()
         try:
@@ -67,7 +67,7 @@ class Installer:
             return None
         return key
 
-    def step(self, step, server, timeout=DEADLINE):
+    def step(self, step, server, timeout=EVENTUALLY):
         """Whether it has succeeded."""
         if step == "offer":
             return bool(self.ask(server, "offer", timeout=timeout))
@@ -81,7 +81,7 @@ class Installer:
         self.staged |= step == "staged" and status == 200
         return status == 200
 
-    def check(self, server, timeout=DEADLINE):
+    def check(self, server, timeout=EVENTUALLY):
         """What no server may do after the steps so far."""
         if self.staged:
             assert not self.step("offer", server, timeout), f"{server} offers {self.name} a second installation"

@@ -99,7 +99,7 @@ class Load:
         self.clusters[cluster] = self.clusters.get(cluster, 0) + 1
         self.revisions[number] = int(answer["header"]["revision"])
 
-    def goes_on(self, deadline=60, more=3):
+    def goes_on(self, more=3):
         """Waits until further writes of both kinds are acknowledged."""
         goals = {"nodes": len(self.nodes.kept) + more, "direct": len(self.direct.kept) + more}
 
@@ -107,7 +107,7 @@ class Load:
             for name, writer in ("nodes", self.nodes), ("direct", self.direct):
                 assert len(writer.kept) >= goals[name], (name, writer.last_error if writer.is_alive() else "has ended")
             return True
-        wait_until(reached, deadline, "nodes to be defined again, and etcd to take writes")
+        wait_until(reached, "nodes to be defined again, and etcd to take writes")
 
     def stop(self):
         for writer in (self.nodes, self.direct):

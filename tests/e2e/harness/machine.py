@@ -14,6 +14,7 @@ import subprocess
 import textwrap
 import uuid
 
+from . import EVENTUALLY
 from .detached import Warden
 from .netns import why_not as why_no_hosts
 from .process import Process
@@ -124,7 +125,7 @@ class Machine:
 
     def wait(self):
         """Until all of its services are up."""
-        state = wait_until(lambda: self._state() in ("running", "degraded") and self._state(), 60,
+        state = wait_until(lambda: self._state() in ("running", "degraded") and self._state(),
                            f"{self.name} to have booted")
         assert state == "running", self.run("systemctl", "--failed", "--no-pager")
         return self
@@ -132,7 +133,7 @@ class Machine:
     def _state(self):
         return self.run("systemctl", "is-system-running", check=False).strip()
 
-    def ask(self, *argv, stdin="", timeout=240):
+    def ask(self, *argv, stdin="", timeout=EVENTUALLY):
         """(exit status, standard output, standard error) of a command there. Confluent 4.0 can hang in its shutdown,
         and systemd then waits 90 s, once or twice, before it kills it."""
         try:
@@ -168,10 +169,10 @@ class Machine:
         with contextlib.suppress(OSError, IndexError):
             os.kill(int(self._first_process()), signal.SIGKILL)
         self.process.expected_exit = True
-        self.process.wait(20)
+        self.process.wait()
         for top in glob.glob(f"/sys/fs/cgroup/{self.group}") + glob.glob(f"/sys/fs/cgroup/*/{self.group}"):
             for folder, _, _ in os.walk(top, topdown=False):
-                wait_until(lambda at=folder: self._remove(at), 20, f"{folder} to be empty")
+                wait_until(lambda at=folder: self._remove(at), f"{folder} to be empty")
         if self.warden.popen.returncode is None:
             self.warden.close()
 

@@ -4,6 +4,7 @@ import contextlib
 import functools
 import socket
 
+from . import EVENTUALLY
 from .netns import Wire, why_not
 from .ports import free_network, release
 from .required import missing
@@ -45,7 +46,7 @@ class Recorded(Loopback):
             except OSError:
                 return False
             return True
-        wait_until(take_turn, 600, "other tests to release the recorded addresses", every=0.2)
+        wait_until(take_turn, "other tests to release the recorded addresses", deadline=3 * EVENTUALLY, every=0.2)
 
     def place(self, agent, number):
         super().place(agent, number)

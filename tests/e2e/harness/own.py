@@ -23,8 +23,6 @@ from .wal import cluster_of
 NOT_READY = re.compile("(does not answer|is not responding) yet|was started, but (does not answer|is not responding)|"
                        "run the same command again|has not reported yet which servers|"
                        "cannot take a member now|cannot accept a new member|does not have quorum")
-# Seconds. A server that joins may first wait for its present collective.
-COMMAND_TIMEOUT = 120
 
 
 def _stamp(line):
@@ -160,7 +158,6 @@ class Server(Agent):
 
     def collective(self, *args, **kwargs):
         """Repeated only while the site is set up (Site.set_up); a test sees each failure that a user would."""
-        kwargs.setdefault("timeout", COMMAND_TIMEOUT)
         if not self.world.setting_up:
             return super().collective(*args, **kwargs)
 
@@ -168,7 +165,7 @@ class Server(Agent):
             answer = Agent.collective(self, *args, **kwargs)
             assert answer.rc == 0 or not NOT_READY.search(answer.err), answer
             return answer
-        return wait_until(answered, 60, "etcd to be ready for a command")
+        return wait_until(answered, "etcd to be ready for a command")
 
     # faults
 

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 
+from . import EVENTUALLY
 from .confluent import is_older_than
 from .machine import ENTER, ENVIRONMENT
 from .paths import TOP
@@ -13,6 +14,7 @@ from .required import missing
 from .wait import wait_until
 
 # Confluent 4 needs a later pysnmp than that of Debian 12, which CONFLUENT then has among its own modules.
+PLAY = 4 * EVENTUALLY  # seconds: a run installs, joins and reboots several servers, one after the other
 MODULES = "" if is_older_than(4) else "PYTHONPATH=/opt/confluent/lib/python"
 SSH = f"""#!/bin/bash
 pid=$(cat "$HOME/${{@: -2:1}}.pid") && [ -e /proc/$pid/ns/mnt ] || exit 255
@@ -51,7 +53,8 @@ def play(room, inventory, boot, *arguments, on_output=lambda text: None):
                       env={"PATH": os.environ["PATH"], "HOME": room.folder, "LANG": "C.UTF-8"})
     try:
         while ansible.running:
-            wait_until(lambda: not ansible.running or ended(), 900, "the playbook to end, or a reboot", every=0.2)
+            wait_until(lambda: not ansible.running or ended(),
+                       "the playbook to end, or a reboot", deadline=PLAY, every=0.2)
             for name in ended():
                 (folder / f"{name}.pid").unlink()
                 boot(name)

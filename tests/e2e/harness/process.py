@@ -9,6 +9,8 @@ import subprocess
 import threading
 import time
 
+from . import EVENTUALLY
+
 # With a preexec_fn in its place, Python would copy the whole worker's page tables for each process.
 DIE_WITH_PARENT = [shutil.which("setpriv"), "--pdeathsig", "KILL", "--"]
 PF_EXITING = 4
@@ -105,7 +107,7 @@ class Process:
             self._reader.join(2)
         return "\n".join(line for _, line in self.lines)
 
-    def wait_for_line(self, needle, deadline, since=0):
+    def wait_for_line(self, needle, *, since=0, deadline=EVENTUALLY):
         """The first (time, line) with needle in it, from index `since` on."""
         end = time.monotonic() + deadline
         with self._new:
@@ -138,7 +140,7 @@ class Process:
     def state(self):
         return state_of(self.pid)
 
-    def wait(self, deadline):
+    def wait(self, deadline=EVENTUALLY):
         code = self.popen.wait(deadline)
         self._reader.join(2)
         return code
@@ -153,7 +155,7 @@ class Process:
         if self.running:
             self.popen.kill()
         self.stopped = False
-        return self.wait(10)
+        return self.wait()
 
     def term(self, deadline=10):
         """SIGTERM; the exit status. A process that does not end in time is killed and an error."""
@@ -169,7 +171,7 @@ class Process:
             return self.wait(deadline)
         except subprocess.TimeoutExpired as late:
             self.popen.kill()
-            self.wait(10)
+            self.wait()
             raise AssertionError(f"{self.title} did not end within {deadline} s of SIGTERM") from late
 
     def rss_kib(self):

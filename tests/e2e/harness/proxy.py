@@ -10,6 +10,7 @@ import socket
 import struct
 import threading
 
+from . import EVENTUALLY
 from .ports import free_port
 
 
@@ -24,7 +25,7 @@ class Network:
         self.kind = Proxy
 
     def run(self, coroutine):
-        return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(10)
+        return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(EVENTUALLY)
 
     def proxy(self, target_port, label=""):
         made = self.kind(self, target_port, label)

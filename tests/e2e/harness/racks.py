@@ -23,7 +23,6 @@ import time
 from . import shipped
 from .agent import AGENT
 from .apiclient import KEY_TIMEOUT, LATE, ApiClient, Failed
-from .following import DEADLINE
 from .installer import arm
 from .installer_kinds import CLORTHO, KEY_TIMEOUTS, KINDS
 from .wait import Timeout, wait_until
@@ -41,7 +40,7 @@ SILENCE = KEY_TIMEOUTS[CLORTHO] - 4  # An agent that stalls for so long may miss
 START = 3  # from the start of an agent until it listens
 SPREAD = 1  # in which a change reaches a healthy confluent
 ANSWERED = 10  # A report is answered after this time, even if a candidate does not have it.
-RECOVERY = 3 * DEADLINE
+SETTLED = 40  # A fault has no effect any more this long after its end.
 
 # What a fault does to its servers.
 DELAYS = "delays their writes"
@@ -115,7 +114,7 @@ class Racks:
             try:
                 yield
                 self.finishing.set()
-                shipped.wait(self.site, lambda: all(lane.done() for lane in lanes), "all nodes to finish", 2 * RECOVERY)
+                shipped.wait(self.site, lambda: all(lane.done() for lane in lanes), "all nodes to finish")
             finally:
                 self.finishing.set()
                 self.aborted.set()
@@ -143,7 +142,7 @@ class Racks:
             if self.aborted.is_set():
                 raise concurrent.futures.CancelledError()
             return attempt()
-        return wait_until(unless_aborted, RECOVERY, what, every)
+        return wait_until(unless_aborted, what, every=every)
 
     def run_lane(self, rack, number):
         """Half of the nodes hear the service node first, and the others the head."""
@@ -223,7 +222,7 @@ class Racks:
     def deploy_again(self, rack, name):
         """As `nodedeploy`, which an administrator repeats. A new profile keeps old reports from passing for new."""
         def deploy():
-            frames = next(heads).agent.request("update", f"/nodes/{name}/attributes/current", change, RECOVERY)
+            frames = next(heads).agent.request("update", f"/nodes/{name}/attributes/current", change)
             assert not any("error" in frame for frame in frames), frames
             return True
         profile, heads = f"profile{next(self.profiles)}", itertools.cycle(self.heads[::-1])
@@ -241,7 +240,7 @@ class Racks:
         """Returns when the server proved to have caught up, by accepting a key that is newer than the fault."""
         return SPREAD + min((request.ended for node in self.nodes for request in node.requests
                              if request.server is server and request.status == 200 and node.keyed_at > fault.ended),
-                            default=fault.ended + DEADLINE)
+                            default=fault.ended + SETTLED)
 
     def held_until(self, request):
         """Returns until when faults may have kept the server from completing the request's writes."""

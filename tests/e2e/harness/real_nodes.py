@@ -12,7 +12,7 @@ import shutil
 import subprocess
 
 from .confluent_machine import Room, Server
-from .confluent_steps import DEADLINE, enable, repeat
+from .confluent_steps import enable, repeat
 from .installer import together
 from .netns import Host
 from .required import missing
@@ -148,7 +148,7 @@ class Node(Plugged):
     def begin(self, server=None):
         """Returns the server that its scripts will use."""
         self.shell("cd /etc/confluent; rm -f /root/*.held /root/*.go /root/*.done confluent.* *.sh functions")
-        wait_until(lambda: server.address in self.search() if server else self.search(), DEADLINE, "an answer")
+        wait_until(lambda: server.address in self.search() if server else self.search(), "an answer")
         self.run("sh", "-ec", BEGIN, "sh", server.address if server else "")
         address = self.configured("deploy_server")
         return next(one for one in self.room.servers.values() if one.holds(address))
@@ -159,12 +159,12 @@ class Node(Plugged):
     def enter(self, stage):
         """Runs post.sh or firstboot.sh as far as the site's first script."""
         self.run("systemd-run", "--collect", f"--unit={stage}", "bash", f"/etc/confluent/{stage}.sh")
-        wait_until(lambda: self.has(f"/root/{stage}.held"), DEADLINE, f"{stage}.sh on {self.name}", every=0.5)
+        wait_until(lambda: self.has(f"/root/{stage}.held"), f"{stage}.sh on {self.name}", every=0.5)
 
     def leave(self, stage):
         """Lets the script run to its end. Returns whether the site's second script has run."""
         self.run("touch", f"/root/{stage}.go")
-        wait_until(lambda: self.ask("systemctl", "is-active", stage)[0] != 0, DEADLINE, f"{stage}.sh to end", every=0.5)
+        wait_until(lambda: self.ask("systemctl", "is-active", stage)[0] != 0, f"{stage}.sh to end", every=0.5)
         return self.has(f"/root/{stage}.done")
 
     def finish(self):

@@ -5,6 +5,7 @@ It does not have that version's formats."""
 import os
 import shutil
 
+from . import EVENTUALLY
 from .etcd import etcd_binary, etcd_version
 from .wait import wait_until
 
@@ -41,16 +42,17 @@ def wrapped(site, name, script):
     return folder
 
 
-def shows(server, *parts, deadline=40):
+def shows(server, *parts):
     def there():
         answer = server.collective("show")
         assert all(part in answer.err for part in parts), answer
         return answer.err
-    return wait_until(there, deadline, f"show on {server.title} to say {parts}")
+    return wait_until(there, f"show on {server.title} to say {parts}")
 
 
-def runs(server, version, deadline=60):
-    wait_until(lambda: server.etcd.status()["version"] == version, deadline, f"etcd {version} on {server.title}")
+def runs(server, version, deadline=EVENTUALLY):
+    wait_until(lambda: server.etcd.status()["version"] == version,
+               f"etcd {version} on {server.title}", deadline=deadline)
 
 
 def archived(server):

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 
+from . import EVENTUALLY
 from .process import Process
 from .required import missing
 from .standin import StandIn
@@ -80,7 +81,7 @@ class Services:
         self._write("cgroup", f"0::/system.slice/{CONFLUENT}\n")
         self.namespace = Process("mount namespace", [
             "unshare", "--mount", "sh", "-euc", MOUNT, "sh", server.home, data_folder(server.command)])
-        self.namespace.wait_for_line("mounted", 30)
+        self.namespace.wait_for_line("mounted")
         self.enter_network = server.enter
         server.enter = [*server.enter, "nsenter", "--mount", f"--target={self.namespace.pid}"]
         server.env["PATH"] = self._path("tools") + os.pathsep + os.environ["PATH"]
@@ -100,7 +101,7 @@ class Services:
         server = self.server
         done = subprocess.run([*server.enter, server.command, "-s", server.socket, "hardware", *args, "--json"],
                               env=dict(os.environ, PATH=server.env["PATH"]), stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=120, check=False)
+                              capture_output=True, text=True, timeout=EVENTUALLY, check=False)
         assert done.returncode == 0, done
         return json.loads(done.stdout)
 

@@ -10,9 +10,9 @@ import pathlib
 import signal
 import time
 
+from . import EVENTUALLY
 from .agent import AGENT
 from .confluent import CONFLUENT
-from .following import DEADLINE
 from .networks import Namespaces
 from .wait import holds_for, wait_until
 
@@ -82,7 +82,7 @@ def killed(name, server):
 @contextlib.contextmanager
 def terminated(name, server):
     """The same with SIGTERM."""
-    status = server.process(name).term(DEADLINE)
+    status = server.process(name).term(EVENTUALLY)
     # The agents of former releases crash if they are stopped while a write waits for etcd.
     is_known = name == "agent" and server.helper_program != AGENT and status == -signal.SIGSEGV
     assert status == 0 or is_known, f"the {name} of {server} has ended with status {status}"
@@ -122,12 +122,12 @@ def supervise(site, seconds):
     holds_for(lambda: restart_lost(site) or True, seconds, "nothing ends", every=0.1)
 
 
-def wait(site, condition, what, deadline=3 * DEADLINE):
+def wait(site, condition, what):
     """As wait_until(), with the same supervision."""
     def supervised():
         restart_lost(site)
         return condition()
-    return wait_until(supervised, deadline, what, every=0.2)
+    return wait_until(supervised, what, every=0.2)
 
 
 def heal(site):

@@ -15,10 +15,9 @@ import shutil
 import tempfile
 import time
 
-from . import detached, keyspace
+from . import EVENTUALLY, detached, keyspace
 from .agent import SANITIZER_REPORT
 from .confluents import followers
-from .following import DEADLINE
 from .hosting import BuiltIn
 from .networks import Loopback, Namespaces
 from .proxy import Network
@@ -100,7 +99,7 @@ class Site:
         """A standalone agent that founds a collective by its first invitation."""
         first = self.agent(name, name=name, **kwargs)
         token = first.invite("mgt2")
-        wait_until(first.is_active, 60, f"{name} to be active after founding")
+        wait_until(first.is_active, f"{name} to be active after founding")
         return first, token
 
     def add(self, inviter, name, *args, **kwargs):
@@ -136,7 +135,7 @@ class Site:
         self.hosting.wait_grown(self, size)
         return members
 
-    def settled(self, members, deadline=None):
+    def settled(self, members):
         """All of them agree that all of them are active, and on the leader, who is returned."""
         def agreed():
             names = sorted(m.raw_show()["name"] for m in members)
@@ -149,8 +148,7 @@ class Site:
                     raise AssertionError(f"{member.title} says {facts}")
                 leaders.add(facts["leader"])
             return len(leaders) == 1 and next(m for m in members if m.raw_show()["name"] in leaders)
-        return wait_until(agreed, deadline or self.hosting.settle_timeout,
-                          f"{[m.title for m in members]} to agree that all are active")
+        return wait_until(agreed, f"{[m.title for m in members]} to agree that all are active")
 
     def acting_leaders(self, members):
         """Titles of those who say of themselves that they lead, with quorum."""
@@ -169,7 +167,7 @@ class Site:
             return int(member.raw_show(True)["database"]["copy_revision"]) >= revision
         newest = max(int(member.raw_show(True)["database"]["revision"]) for member in members)
         for member in members:
-            wait_until(lambda m=member: there(m, newest), 30, f"the copy on the disk of {member.title}")
+            wait_until(lambda m=member: there(m, newest), f"the copy on the disk of {member.title}")
 
     def run(self, line, *arguments):
         return self.agents[0].run(line, *arguments)
@@ -192,7 +190,7 @@ class Site:
                     self.join(server.agent)
                 else:
                     server.agent.invite("mgt2")
-                    wait_until(server.agent.is_active, 60, "mgt1 to found the collective")
+                    wait_until(server.agent.is_active, "mgt1 to found the collective")
         self.hosting.wait_grown(self, size)
         self.settled([server.agent for server in self.servers])
 
@@ -218,14 +216,14 @@ class Site:
         mark = f"mark{self.marks}"
         # a change of deployment.* would pass earlier ones
         wait_until(lambda: servers[0].agent.run(f"nodeattrib probe deployment.pendingprofile=mark info.note={mark}"),
-                   DEADLINE, "a write")
+                   "a write")
         for server in servers:
             def serves(server=server):
                 server.restart_lost()
                 # Serving resumes node by node, and the probe's change puts it ahead of the others.
                 return (server.state()["following"] and server.value("probe", "info.note") == mark and
                         server.control("offer", "probe") and not server.muted_nodes())
-            wait_until(serves, DEADLINE, f"{server} to serve", every=0.05)
+            wait_until(serves, f"{server} to serve", every=0.05)
 
     def heal(self):
         for server in self.servers:
@@ -234,7 +232,7 @@ class Site:
         self.settled([server.agent for server in self.servers])
         self.serving()
         # An outage ends only when confluent has worked for a while. Until then the leader moves nodes away again.
-        wait_until(lambda: not self.etcd.list(self.key("outages/")), DEADLINE, "all members to be back in service")
+        wait_until(lambda: not self.etcd.list(self.key("outages/")), "all members to be back in service")
 
     # what etcd has
 
@@ -275,7 +273,7 @@ class Site:
             (learners if member.get("isLearner") else voters).add(title)
         return voters, learners
 
-    def wait_voters(self, voters, learners=0, deadline=120):
+    def wait_voters(self, voters, learners=0, deadline=EVENTUALLY):
         """Waits until the built-in etcd has that many of each, and runs nowhere else. Returns the voters' titles."""
         def there():
             seen = self.voters()
@@ -283,7 +281,7 @@ class Site:
             assert [len(s) for s in seen] == [voters, learners] and seen[0] | seen[1] == running, (seen, running)
             assert all(m.status().get("leader", "0") != "0" for m in self.cluster.members if m.running)
             return seen[0]
-        return wait_until(there, deadline, f"etcd to have {voters} voters and {learners} learners", every=0.1)
+        return wait_until(there, f"etcd to have {voters} voters and {learners} learners", deadline=deadline, every=0.1)
 
     # faults of Namespaces
 

@@ -10,7 +10,6 @@ import subprocess
 import threading
 
 from .confluent import BMC_PASSWORD, BMC_USER, Bmc
-from .confluent_steps import DEADLINE
 from .netns import Host
 from .process import Process
 from .real_nodes import FILES, WANTED, Cluster, Deployer, Node, ip
@@ -72,7 +71,7 @@ class Head(Deployer):
         self.sshfs = Process("sshfs", [*self.host.enter, "sshfs", "-f", "-o", options,
                                        f"{FILE_SERVER}:{self.room.shared}", str(folder)])
         self.room.mounts[folder] = self.sshfs
-        wait_until(lambda: os.path.ismount(folder), DEADLINE, "the share")
+        wait_until(lambda: os.path.ismount(folder), "the share")
         return folder
 
     def kill(self):
@@ -124,7 +123,7 @@ class SmallSite(Cluster):
         passwd.write_text("confluent:x:913:913::/:/bin/false\n", "ascii")
         self.exports = Process("socat", [*files.enter, "unshare", "--mount", "sh", "-ec", EXPORT, str(passwd)],
                                own_group=True)
-        self.exports.wait_for_line("listening", DEADLINE)
+        self.exports.wait_for_line("listening")
 
     def box(self, name, address):
         host = Host(name, 210 + len(self.boxes))

@@ -46,7 +46,7 @@ class StandIn:
         here = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
         self.process = Service(f"hardware {self.path}",
                                [sys.executable, "-m", "harness.standin", self.path, *self.args], cwd=here)
-        wait_until(self.answers, 15, "the stand-in for confluent to answer")
+        wait_until(self.answers, "the stand-in for confluent to answer")
 
     def answers(self):
         with Session(self.path, 5) as session:
@@ -58,18 +58,18 @@ class StandIn:
 
     def nodes(self):
         """The nodes it has, with their attributes, secrets in clear."""
-        with Session(self.path, 10) as session:
+        with Session(self.path) as session:
             return session.ask("retrieve", "/stand-in")[0]
 
     def job(self, kind, node, name, phase):
         """Creates or changes a job. An import has the node "". Without a phase, reading the job fails. The phase
         "deleted" removes it."""
-        with Session(self.path, 10) as session:
+        with Session(self.path) as session:
             session.ask("update", "/stand-in/jobs", {"key": [kind, node, name], "phase": phase})
 
     def tell(self, name, attributes):
         """Sets attributes there, as the program itself does, or somebody who goes past the agent."""
-        with Session(self.path, 10) as session:
+        with Session(self.path) as session:
             session.ask("create", "/nodes", {"name": name, **attributes})
 
 

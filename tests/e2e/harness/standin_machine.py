@@ -99,7 +99,7 @@ class Server(Machine):
         self.shell("install -d -o confluent /etc/confluent /etc/confluent/cfg;"
                    "echo their key >/etc/confluent/privkey.pem; chown confluent /etc/confluent/privkey.pem;"
                    "chmod 600 /etc/confluent/privkey.pem; systemctl enable --now confluent")
-        wait_until(lambda: self.has(HOME), 20, "confluent to answer")
+        wait_until(lambda: self.has(HOME), "confluent to answer")
         for number in (1, 2):
             self.protocol(HOME, "create", "/nodes", {"name": f"n{number}", "location.u": str(number)})
         return self
@@ -130,7 +130,7 @@ class Server(Machine):
         self.run("systemctl", "start", "etcd")
         self.run("systemctl", "restart", "collectived")
         self.run("collective", "invite", "mgt2")
-        wait_until(lambda: "Leader: mgt1" in self.run("collective", "show"), 15, "mgt1 to lead")
+        wait_until(lambda: "Leader: mgt1" in self.run("collective", "show"), "mgt1 to lead")
 
 
 @pytest.fixture(name="machine")

@@ -5,7 +5,7 @@ They share that folder, so that only the first one has to compile."""
 import os
 import subprocess
 
-from . import confluent_machine
+from . import EVENTUALLY, confluent_machine
 from .etcd import EtcdCluster
 from .hosting import WireEtcd
 
@@ -31,7 +31,7 @@ class Server(confluent_machine.Server):
 
     def type_in_tree(self, line):
         status, out, err = self.ask("env", "-C", "/root/tree", "CFLAGS=-O0", f"MAKEFLAGS=-j{os.cpu_count()}",
-                                    "sh", "-c", line, timeout=900)
+                                    "sh", "-c", line, timeout=4 * EVENTUALLY)
         assert status == 0, f"[root@{self.name}]# {line}\n{out[-2000:]}{err[-2000:]}"
 
 

@@ -6,6 +6,7 @@ import select
 import termios
 import time
 
+from . import EVENTUALLY
 from .agent import COMMAND
 
 
@@ -24,7 +25,7 @@ def echoes(terminal):
     return bool(termios.tcgetattr(terminal)[3] & termios.ECHO)
 
 
-def read_until(fd, text, deadline=20):
+def read_until(fd, text, deadline=EVENTUALLY):
     """What a terminal shows up to the text."""
     seen = b""
     end = time.monotonic() + deadline

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.echo import echo
 from harness.netns import Wire, why_not
 from harness.required import missing
@@ -61,7 +62,7 @@ def test_a_link_that_is_down_takes_everything_and_comes_back(wire):
         with pytest.raises(OSError):
             a.connect(address, 0.5)
         wire.rejoin(b)
-        sock.settimeout(10)
+        sock.settimeout(EVENTUALLY)
         assert sock.recv(10) == b"held", "the kernel sends again"
 
 
@@ -71,7 +72,7 @@ def test_a_link_can_be_down_in_one_direction_only(wire):
     sender = a.run(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
     receiver.bind((b.ip, 6000))
     sender.bind((a.ip, 6000))
-    receiver.settimeout(5)
+    receiver.settimeout(EVENTUALLY)
     sender.settimeout(0.3)
     wire.one_way([b], [a], down=True)
     sender.sendto(b"there", (b.ip, 6000))
@@ -127,7 +128,7 @@ def test_a_flapping_link_is_up_and_down_by_turns(wire):
         return sum(later > one + 1 for one, later in zip(arrived, arrived[1:])) == 3
     began = time.monotonic()
     wire.between([a], [b], flap=(0.3, 0.3))
-    wait_until(was_down_three_times, 30, "the link to be up for the fourth time", every=0.01)
+    wait_until(was_down_three_times, "the link to be up for the fourth time", every=0.01)
     assert time.monotonic() - began >= 3 * 0.6, "no sooner than asked"
     receiver.close()
     sender.close()

@@ -8,7 +8,7 @@ import types
 
 import pytest
 
-from harness import admission
+from harness import EVENTUALLY, admission
 from harness.echo import echo
 from harness.etcd import EtcdCluster
 from harness.etcdclient import EtcdClient, EtcdError
@@ -65,7 +65,7 @@ def test_no_replies_lets_requests_through(network, echo):
     with connect(proxy) as sock:
         proxy.set("no_replies")
         sock.sendall(b"x" * 10)
-        wait_until(lambda: proxy.bytes_up == 10, 2, "the request to pass")
+        wait_until(lambda: proxy.bytes_up == 10, "the request to pass")
         sock.settimeout(0.3)
         with pytest.raises(TimeoutError):
             sock.recv(10)
@@ -101,7 +101,7 @@ def test_delay_delays(network, echo):
 
 def test_waiting_says_what_it_waited_for():
     with pytest.raises(Timeout, match="the moon"):
-        wait_until(lambda: False, 0.05, "the moon")
+        wait_until(lambda: False, "the moon", deadline=0.05)
 
 
 def test_a_stalled_poll_is_followed_by_another_and_the_narrow_wait_is_named(monkeypatch):
@@ -109,9 +109,9 @@ def test_a_stalled_poll_is_followed_by_another_and_the_narrow_wait_is_named(monk
     clock = types.SimpleNamespace(monotonic=lambda: 11 * len(polls), sleep=lambda seconds: None)
     monkeypatch.setattr("harness.wait.time", clock)
     with pytest.warns(NarrowDeadline, match="11.0 of 10 s for: a second poll"):
-        wait_until(lambda: polls.append(1) or len(polls) == 2, 10, "a second poll")
+        wait_until(lambda: polls.append(1) or len(polls) == 2, "a second poll", deadline=10)
     with pytest.raises(Timeout):
-        wait_until(lambda: polls.append(1) or len(polls) == 5, 10, "a third poll")
+        wait_until(lambda: polls.append(1) or len(polls) == 5, "a third poll", deadline=10)
 
 
 @pytest.mark.parametrize("first_is_alone", [False, True])
@@ -123,7 +123,7 @@ def test_a_test_that_is_alone_overlaps_with_no_other(tmp_path, first_is_alone):
         with admission.admitted(tmp_path, admission.SHORT, first_is_alone):
             admitted = pool.submit(second)
             holds_for(lambda: not admitted.done(), 0.5, "the second test waits")
-        assert admitted.result(30)
+        assert admitted.result(EVENTUALLY)
 
 
 def test_a_cluster_of_three_survives_its_leader_and_tells_its_history(tmp_path):
@@ -132,7 +132,7 @@ def test_a_cluster_of_three_survives_its_leader_and_tells_its_history(tmp_path):
         first = cluster.client.put("/confluent/x", "1")
         leader = cluster.wait_leader()
         leader.kill()
-        wait_until(lambda: cluster.leader() not in (None, leader), 10, "a new leader")
+        wait_until(lambda: cluster.leader() not in (None, leader), "a new leader")
         cluster.client.put("/confluent/x", "2")
         cluster.client.delete("/confluent/x")
         leader.start()
@@ -175,26 +175,26 @@ def test_the_recorder_goes_on_behind_what_was_compacted(world):
     etcd.compact(last)
     recorder = Recorder(world, world.cluster.prefix, known, since)
     try:
-        recorder.wait(lambda: recorder.counts["mgt2"] == 1, 10, "the change that is no event any more")
+        recorder.wait(lambda: recorder.counts["mgt2"] == 1, "the change that is no event any more")
         assert recorder.counts["mgt1"] == 0
         assert sorted(recorder.keys) == [key, world.key("other")]
         etcd.put(key, "mgt3")
-        recorder.wait(lambda: recorder.counts["mgt3"] == 1, 10, "the next event")
+        recorder.wait(lambda: recorder.counts["mgt3"] == 1, "the next event")
     finally:
         recorder.close()
 
 
 def test_a_mistake_in_a_condition_ends_the_wait():
     with pytest.raises(KeyError):
-        wait_until(lambda: {}["quorum"], 5, "a key that does not exist")
+        wait_until(lambda: {}["quorum"], "a key that does not exist")
 
 
 def test_an_agent_that_has_died_ends_the_wait(world):
     agent = world.agent("mgt1")
     agent.process.popen.kill()
-    agent.process.wait(10)
+    agent.process.wait()
     with pytest.raises(Died):
-        wait_until(agent.is_active, 5, "a dead agent to be active")
+        wait_until(agent.is_active, "a dead agent to be active")
     agent.process.expected_exit = True
 
 
@@ -203,7 +203,7 @@ def test_a_log_is_current_although_its_reader_thread_is_late(monkeypatch):
     process = Process("writer", ["sh", "-c", "printf 'one\\ntw'; kill -STOP $$; echo o; kill -STOP $$"])
     try:
         for expected in ("one", "one\ntwo"):
-            wait_until(lambda: process.state() == "T", 30, "the writer to stop itself")
+            wait_until(lambda: process.state() == "T", "the writer to stop itself")
             assert process.text == expected
             process.cont()
     finally:
@@ -212,7 +212,7 @@ def test_a_log_is_current_although_its_reader_thread_is_late(monkeypatch):
 
 def test_a_log_keeps_a_long_last_line_without_a_newline():
     process = Process("writer", ["printf", "one\\n%200000s", "two"])
-    assert process.wait(30) == 0
+    assert process.wait() == 0
     assert process.text == "one\n" + "two".rjust(200000)
 
 
@@ -239,7 +239,7 @@ def test_a_writer_outlives_the_disk_of_its_etcd(tmp_path):
     server = types.SimpleNamespace(title="mgt1", home=str(tmp_path), etcd_path=tmp_path.joinpath)
     writer = Writer(lambda _: ServerEtcd(server).url)
     try:
-        assert "has never run" in str(wait_until(lambda: writer.last_error, 10, "a write to fail"))
+        assert "has never run" in str(wait_until(lambda: writer.last_error, "a write to fail"))
         assert writer.is_alive()
     finally:
         writer.close()

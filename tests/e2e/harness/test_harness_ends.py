@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from harness import shipped
+from harness import EVENTUALLY, shipped
 from harness.confluents import StandIns
 from harness.guard import boottime
 from harness.paths import TOP
@@ -50,7 +50,7 @@ def make_site(shared_site):
 
 def crash(process):
     process.popen.kill()
-    process.wait(10)
+    process.wait()
 
 
 @pytest.mark.parametrize("name", SERVICES)
@@ -85,7 +85,7 @@ def test_the_successor_of_a_killed_confluent_survives_that_kill(site):
         for _ in range(10):
             server.process("confluent").expect_exit()
             server.guard.arm(boottime())
-            server.process("confluent").wait(10)
+            server.process("confluent").wait()
             server.start("confluent")
             # The guard answers only when its kill is over.
             server.guard.arm(0)
@@ -107,6 +107,6 @@ def test_an_end_fails_the_test_in_which_it_happens_and_no_other(tmp_path):
     # Options that are meant for the outer run, such as -k or -x, would change which of these tests run.
     env = dict(os.environ, PYTHONPATH=str(TOP / "tests/e2e"), PYTEST_ADDOPTS="")
     done = subprocess.run([sys.executable, "-m", "pytest", "-p", "conftest", "-v"], cwd=tmp_path, text=True,
-                          env=env, capture_output=True, timeout=120, check=False)
+                          env=env, capture_output=True, timeout=EVENTUALLY, check=False)
     assert done.returncode == 1 and re.findall(r"::test_(\w+ [A-Z]+)", done.stdout) == [
         "unnoticed FAILED", "cleaned_up FAILED", "planned PASSED", "teardown PASSED", "teardown ERROR"], done

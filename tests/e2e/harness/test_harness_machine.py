@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.machine import require_machines
 from harness.paths import E2E
 from harness.process import Process
@@ -25,12 +26,12 @@ signal.pause()
 def test_a_run_that_ends_early_leaves_no_machine(number):
     require_machines()
     run = Process("run", [sys.executable, "-c", BOOT], cwd=E2E)
-    group = run.wait_for_line("booted ", 90)[1].split()[1]
+    group = run.wait_for_line("booted ")[1].split()[1]
 
     def control_groups():
         """The kernel removes none that has a process."""
         return glob.glob(f"/sys/fs/cgroup/{group}") + glob.glob(f"/sys/fs/cgroup/*/{group}")
     assert control_groups()
     run.signal(number)
-    run.wait(30)
-    wait_until(lambda: not control_groups(), 30, "the machine to be gone")
+    run.wait(EVENTUALLY)
+    wait_until(lambda: not control_groups(), "the machine to be gone")

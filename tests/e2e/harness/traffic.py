@@ -3,6 +3,8 @@
 import typing
 import urllib.request
 
+from . import EVENTUALLY
+
 
 class Traffic(typing.NamedTuple):
     requests: float
@@ -17,7 +19,7 @@ class Traffic(typing.NamedTuple):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
                                              urllib.request.HTTPSHandler(context=site.cluster.client.context))
         for etcd in site.cluster.members:
-            with opener.open(etcd.url + "/metrics", timeout=30) as answer:
+            with opener.open(etcd.url + "/metrics", timeout=EVENTUALLY) as answer:
                 lines += answer.read().decode().splitlines()
 
         def total(name, label=""):

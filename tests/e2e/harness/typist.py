@@ -98,7 +98,7 @@ class Room:
                                        stdout=to_out, stderr=to_err, start_new_session=True)
         try:
             while process.poll() is None:
-                wait_until(lambda: process.poll() is not None or self.has_orders(), 120, f"the end of: {script}")
+                wait_until(lambda: process.poll() is not None or self.has_orders(), f"the end of: {script}")
                 self.act_as_systemd()
             self.act_as_systemd()
         finally:
@@ -138,7 +138,7 @@ class Room:
     def lose(self, name):
         (self.folder / name / "up").unlink()
         self.servers.pop(name).power_off()
-        wait_until(lambda: name not in self.site.managers().values(), 60, f"the nodes of {name} to move")
+        wait_until(lambda: name not in self.site.managers().values(), f"the nodes of {name} to move")
 
     def assert_well(self):
         def there():
@@ -146,4 +146,4 @@ class Room:
             assert status["verdict"] == "ok" and status["tolerated"] == 1, status
             return True
         assert collections.Counter(self.site.managers().values()) == dict.fromkeys(self.servers, NODES // 3)
-        wait_until(there, 60, "the collective to be OK", every=0.2)
+        wait_until(there, "the collective to be OK", every=0.2)

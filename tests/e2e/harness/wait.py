@@ -4,6 +4,7 @@ import subprocess
 import time
 import warnings
 
+from . import EVENTUALLY
 from .process import check_services
 
 # What a condition may raise: it is not true yet. A command that hangs is one that may answer next time. Any other
@@ -27,12 +28,12 @@ class Timeout(AssertionError):
     """A condition did not come true in time; the text names it and what was seen last."""
 
 
-def wait_until(condition, deadline, what, every=None):
+def wait_until(condition, what, *, deadline=EVENTUALLY, every=None):
     """Calls condition() until it returns something true, which is returned.
 
-    deadline: seconds from now. what: the condition in words, for the failure's text. An exception
-    of condition() (NOT_YET) counts as "not yet" and is shown if the time runs out. every: a fixed
-    interval between two calls."""
+    what: the condition in words, for the failure's text. deadline: seconds from now; pass it only
+    if the product promises that time. every: a fixed interval between two calls. An exception of
+    condition() (NOT_YET) counts as "not yet", and is shown if the time runs out."""
     began = time.monotonic()
     end = began + deadline
     last = None

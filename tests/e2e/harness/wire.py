@@ -9,6 +9,8 @@ import resource
 import socket
 import struct
 
+from . import EVENTUALLY
+
 TEXT, JSON, DESCRIPTOR = 0, 1, 2
 
 
@@ -96,7 +98,7 @@ class Session:
 
 
 @contextlib.contextmanager
-def crowd(path, count, timeout=60):
+def crowd(path, count, timeout=EVENTUALLY):
     """That many sessions, which are all greeted."""
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
     with contextlib.ExitStack() as stack:

@@ -68,7 +68,7 @@ def test_etcd_runs_as_a_unit_only_where_it_is_wanted(machine):
     machine.write(f"{FOLDER}/etcd.json", json.dumps(CONFIG))
 
     machine.run("python3", "-", "start", "first", stdin=ORDER)
-    wait_until(lambda: answers(machine), 30, "etcd to answer")
+    wait_until(lambda: answers(machine), "etcd to answer")
     process = etcd(machine)
     assert process[1] == "collective-etcd"
     assert machine.has(f"{FOLDER}/wanted")
@@ -81,18 +81,18 @@ def test_etcd_runs_as_a_unit_only_where_it_is_wanted(machine):
     machine.run("systemctl", "stop", "collectived-etcd.timer", "collectived-etcd.service")
     assert etcd(machine) is None
     machine.run("systemctl", "start", "timers.target", "collectived-etcd.timer")
-    wait_until(lambda: answers(machine), 30, "etcd to answer again")
+    wait_until(lambda: answers(machine), "etcd to answer again")
 
     machine.run("systemctl", "kill", "-s", "KILL", "--kill-who=main", "collectived-etcd")
-    wait_until(lambda: etcd(machine) and answers(machine), 30, "etcd to be started after its supervisor was killed")
+    wait_until(lambda: etcd(machine) and answers(machine), "etcd to be started after its supervisor was killed")
 
     machine.run("python3", "-", "stop", stdin=ORDER)
-    wait_until(lambda: state(machine, "collectived-etcd.service") == "inactive", 30, "the supervisor to end")
+    wait_until(lambda: state(machine, "collectived-etcd.service") == "inactive", "the supervisor to end")
     machine.run("systemctl", "restart", "collectived-etcd.timer")
     assert state(machine, "collectived-etcd.service") == "inactive"
 
     machine.run("python3", "-", "start", stdin=ORDER)
-    wait_until(lambda: answers(machine), 30, "etcd to answer once more")
+    wait_until(lambda: answers(machine), "etcd to answer once more")
     machine.run("dpkg", "--purge", "collective")
     assert etcd(machine) is None
     assert machine.has(f"{FOLDER}/data/member/wal")

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT, config_text
 from harness.fleet import Recorder
 from harness.guard import FORMAT, LIST, MESSAGE, TOPS, Group, Guard, boottime
@@ -52,7 +53,7 @@ def test_the_program_is_ended_at_the_deadline_and_not_before(alone):
     rc, confirmed = guard.arm(until)
     assert rc == 0 and abs(confirmed - until) < 1e-5
     assert ends(program) >= until
-    guard.process.wait_for_line("because this member's lease was not renewed in time", 5)
+    guard.process.wait_for_line("because this member's lease was not renewed in time")
     assert guard.deadline() == 0
     # there is nothing left that could be ended, so the agent feeds no consoles
     assert guard.arm(boottime() + 1)[0] == -errno.ENOENT
@@ -73,7 +74,7 @@ def test_the_deadline_survives_the_guard(alone, back):
     guard.arm(until)
     guard.process.kill()
     if back == "after":
-        wait_until(lambda: boottime() > until, 5, "the deadline to pass")
+        wait_until(lambda: boottime() > until, "the deadline to pass")
         assert program.running
     guard.start()
     assert ends(program) >= until
@@ -86,7 +87,7 @@ def test_a_guard_that_was_paused_reads_what_it_was_told_meanwhile(alone):
     guard.process.stop()
     until_then = until + 1
     guard.arm(until_then, answered=False)
-    wait_until(lambda: boottime() > until, 5, "the first deadline to pass")
+    wait_until(lambda: boottime() > until, "the first deadline to pass")
     guard.process.cont()
     assert ends(program) >= until_then
 
@@ -99,7 +100,7 @@ def test_what_is_no_message_of_the_agent_changes_nothing(alone):
                   MESSAGE.pack(FORMAT, 0, -1), MESSAGE.pack(FORMAT, 0, int((until + 3600) * 1e6)),
                   MESSAGE.pack(FORMAT, 0, 0) + b"x"):
         guard.send(wrong, answered=False)
-    guard.process.wait_for_line("refused a message that is not from the agent", 5)
+    guard.process.wait_for_line("refused a message that is not from the agent")
     assert abs(guard.deadline() - until) < 1e-5
     assert os.stat(guard.path).st_mode & 0o777 == 0o600
     assert ends(program) >= until
@@ -108,7 +109,7 @@ def test_what_is_no_message_of_the_agent_changes_nothing(alone):
 def test_a_second_guard_is_refused(alone):
     guard, _ = alone
     second = Process("second guard", guard.argv)
-    assert second.wait(10) == 1
+    assert second.wait(EVENTUALLY) == 1
     assert "already running" in second.text
     assert guard.arm(0) == (0, 0)
 
@@ -166,7 +167,7 @@ def make_guarded(world, request):
 @pytest.mark.usefixtures("short_leases")
 def test_consoles_end_before_the_lease_does(world, guarded, fault):
     """The agent is killed, hangs, or is cut off from etcd; or it is cut off, and the program takes no requests."""
-    wait_until(lambda: guarded.console() and guarded.is_armed(), 15, "the program to have a console")
+    wait_until(lambda: guarded.console() and guarded.is_armed(), "the program to have a console")
     prefix, since = world.cluster.prefix, world.etcd.revision()
     recorder = Recorder(world, prefix, world.etcd.list(prefix, since), since)
     guarded.program.process.expected_exit = True
@@ -180,7 +181,7 @@ def test_consoles_end_before_the_lease_does(world, guarded, fault):
         guarded.agent.network("blackhole")
     ended = recorder.wait(lambda: next((stamp for stamp, _, kind, key in recorder.events
                                         if kind == "DELETE" and key.key == prefix + "active/mgt1"), None),
-                          20, "the lease of mgt1 to end")
+                          "the lease of mgt1 to end")
     recorder.close()
     assert guarded.gone, "the program lives"
     world.seen(f"{fault}: the program had ended {ended - guarded.gone:.2f} s before the lease")
@@ -189,12 +190,12 @@ def test_consoles_end_before_the_lease_does(world, guarded, fault):
 
 def test_an_agent_that_is_started_again_keeps_the_consoles(guarded):
     """As with an upgrade."""
-    wait_until(lambda: guarded.console() and guarded.is_armed(), 15, "the program to have a console")
+    wait_until(lambda: guarded.console() and guarded.is_armed(), "the program to have a console")
     guarded.agent.term()
     until = guarded.guard.deadline()
     guarded.agent.start()
-    wait_until(lambda: guarded.guard.deadline() > until, 30, "the lease to have been renewed")
-    wait_until(lambda: guarded.agent.machines()["hardware"]["state"] == "fed", 15, "the agent to know the nodes again")
+    wait_until(lambda: guarded.guard.deadline() > until, "the lease to have been renewed")
+    wait_until(lambda: guarded.agent.machines()["hardware"]["state"] == "fed", "the agent to know the nodes again")
     assert guarded.program.process.running and guarded.console()
     assert "shutdown" not in guarded.program.process.text
 
@@ -202,20 +203,20 @@ def test_an_agent_that_is_started_again_keeps_the_consoles(guarded):
 @pytest.mark.parametrize("guarded", [["--restarts"]], indirect=True)
 def test_without_a_guard_there_are_no_consoles(world, guarded):
     """They come when the guard does, and go with it."""
-    wait_until(guarded.console, 15, "the program to have a console")
+    wait_until(guarded.console, "the program to have a console")
     guarded.guard.process.stop()
-    wait_until(lambda: not guarded.console(), 30, "the console to end")
+    wait_until(lambda: not guarded.console(), "the console to end")
 
     def attention(member=guarded.agent):
         return [row for row in member.raw_show()["attention"] if row["about"] == "guard" and
                 row["member"] == member.title]
-    (row,) = wait_until(attention, 10, "the agent to say why")
+    (row,) = wait_until(attention, "the agent to say why")
     assert "the guard does not answer" in row["text"] and "systemctl enable --now collectived-guard" in row["text"]
     why = "nodes have no consoles here, because the guard does not answer"
-    guarded.agent.process.wait_for_line(why, 5)
+    guarded.agent.process.wait_for_line(why)
     # a member without a program needs no guard
     other = world.agents[1]
     assert not attention(other) and why not in other.text
     guarded.guard.process.cont()
-    wait_until(guarded.console, 15, "the console to be back")
+    wait_until(guarded.console, "the console to be back")
     assert not attention()

@@ -55,7 +55,7 @@ def test_the_guard_ends_a_unit_with_all_its_processes(machine):
     machine.run("systemctl", "start", "confluent")
     machine.run("systemctl", "enable", "--now", "collectived-guard")
 
-    before = wait_until(lambda: len(processes(machine, "confluent")) == 2 and processes(machine, "confluent"), 10,
+    before = wait_until(lambda: len(processes(machine, "confluent")) == 2 and processes(machine, "confluent"),
                         "both processes to run")
     until = boottime() + 3
     machine.run("perl", "-e", SEND, str(int(until * 1e6)))
@@ -64,7 +64,7 @@ def test_the_guard_ends_a_unit_with_all_its_processes(machine):
     there = processes(machine, "confluent")
     assert there == before or boottime() > until
     after = wait_until(lambda: boottime() > until and len(processes(machine, "confluent")) == 2 and
-                       processes(machine, "confluent"), 20, "the program to have been started again")
+                       processes(machine, "confluent"), "the program to have been started again")
     assert not set(before) & set(after)
     assert machine.run("systemctl", "show", "-P", "NRestarts", "confluent") == "1\n"
     assert "confluent.service: killed 2 processes" in machine.run("journalctl", "-u", "collectived-guard")

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.required import missing
 from harness.wait import wait_until
 
@@ -52,9 +53,8 @@ class Hooks:
     def of(self, event):
         return [(env, lines) for env, lines in self.told() if env["event"] == event]
 
-    def wait(self, event, number=1, deadline=20):
-        wait_until(lambda: len(self.of(event)) >= number, deadline,
-                   f"{event} to be told {number} times")
+    def wait(self, event, number=1, deadline=EVENTUALLY):
+        wait_until(lambda: len(self.of(event)) >= number, f"{event} to be told {number} times", deadline=deadline)
         return self.of(event)[number - 1]
 
 
@@ -65,7 +65,7 @@ def member_with_hooks(world, fill=Hooks.add_all):
     fill(hooks)
     mgt1.start()
     mgt1.invite("mgt2")
-    wait_until(mgt1.is_active, 10, "mgt1 to be active")
+    wait_until(mgt1.is_active, "mgt1 to be active")
     return mgt1, hooks
 
 
@@ -84,8 +84,7 @@ def test_hooks_are_told_what_happens_in_order(world):
     assert env["name"] == "mgt2"
 
     mgt1.run("nodedefine", "n1-n300", "collective.manager=mgt1")
-    wait_until(lambda: sum(len(lines) for _, lines in hooks.of("manager-gained")) == 300, 20,
-               "all nodes to be told")
+    wait_until(lambda: sum(len(lines) for _, lines in hooks.of("manager-gained")) == 300, "all nodes to be told")
     told = [n for _, lines in hooks.of("manager-gained") for n in lines]
     assert sorted(told) == sorted(f"n{i}" for i in range(1, 301))
     assert all(int(env["nodes"]) == len(lines) for env, lines in hooks.of("manager-gained"))
@@ -118,12 +117,11 @@ def test_after_a_restart_a_hook_is_told_what_the_member_manages_and_leads(world)
     mgt1, hooks = member_with_hooks(world)
     mgt1.run("nodedefine", "n1-n5", "collective.manager=mgt1")
     mgt1.run("nodedefine", "n6", "collective.manager=mgt9")
-    wait_until(lambda: sum(len(x) for _, x in hooks.of("manager-gained")) == 5, 20, "n1 to n5")
+    wait_until(lambda: sum(len(x) for _, x in hooks.of("manager-gained")) == 5, "n1 to n5")
     before = len(hooks.told())
     mgt1.restart()
     again = {"leader", "manager-gained", "started"}
-    wait_until(lambda: again <= {e["event"] for e, _ in hooks.told()[before:]}, 20,
-               "all of that to be told again")
+    wait_until(lambda: again <= {e["event"] for e, _ in hooks.told()[before:]}, "all of that to be told again")
     gained = [(e, x) for e, x in hooks.told()[before:] if e["event"] == "manager-gained"]
     assert [x for _, x in gained] == [[f"n{i}" for i in range(1, 6)]]
     assert {e["event"] for e, _ in hooks.told()[before:]} == again
@@ -152,11 +150,10 @@ def test_a_hook_is_told_of_all_nodes_in_few_runs(world):
 
     def told(begin):
         return [(int(env["nodes"]), len(lines)) for env, lines in hooks.told()[begin:]]
-    wait_until(lambda: sum(n for _, n in told(0)) == 9500, 30, "all nodes to be told")
+    wait_until(lambda: sum(n for _, n in told(0)) == 9500, "all nodes to be told")
     before = len(hooks.told())
     mgt1.restart()
-    runs = wait_until(lambda: sum(n for _, n in told(before)) == 9500 and told(before), 30,
-                      "all nodes to be told again")
+    runs = wait_until(lambda: sum(n for _, n in told(before)) == 9500 and told(before), "all nodes to be told again")
     assert len(runs) <= 3 and all(said == n for said, n in runs), runs
 
 
@@ -169,7 +166,7 @@ def test_programs_of_a_folder_run_in_order_and_those_left_behind_do_not(world):
             hooks.add(name, f"echo {name} >>{hooks.out}/order\n")
         hooks.add("leader.d/99-end", f": >{hooks.out}/end\n")
     _, hooks = member_with_hooks(world, fill)
-    wait_until(lambda: os.path.exists(os.path.join(hooks.out, "end")), 20, "the last program")
+    wait_until(lambda: os.path.exists(os.path.join(hooks.out, "end")), "the last program")
     with open(os.path.join(hooks.out, "order"), encoding="ascii") as f:
         assert f.read().split() == ["leader", "leader.d/10-a", "leader.d/20-b"]
 
@@ -198,7 +195,7 @@ def test_a_program_that_others_may_write_is_not_run(world, what):
     if what == "owner" and os.geteuid() != 0:
         missing("only root gives files away")
     mgt1, hooks = member_with_hooks(world, fill)
-    wait_until(lambda: "hooks: leader: not run: " in mgt1.text, 10, "the refusal to be logged")
+    wait_until(lambda: "hooks: leader: not run: " in mgt1.text, "the refusal to be logged")
     mgt1.collective("resign")
     assert not os.path.exists(os.path.join(hooks.out, "ran"))
     told = mgt1.raw_show(True)["hooks"]
@@ -218,7 +215,7 @@ def test_a_program_that_may_be_run_again_is_told_no_more(world):
         os.chmod(hooks.add("manager-gained"), 0o777)
     mgt1, hooks = member_with_hooks(world, fill)
     mgt1.run("nodedefine", "n1", "collective.manager=mgt1")
-    wait_until(lambda: mgt1.raw_show(True)["hooks"]["refused"], 10, "the refusal to be told")
+    wait_until(lambda: mgt1.raw_show(True)["hooks"]["refused"], "the refusal to be told")
     os.chmod(os.path.join(hooks.folder, "manager-gained"), 0o755)
     mgt1.run("nodedefine", "n2", "collective.manager=mgt1")
     hooks.wait("manager-gained")
@@ -230,7 +227,7 @@ def test_a_hook_inherits_no_descriptor_and_a_plain_environment(world):
         hooks.add("leader", f"ls /proc/self/fd >{hooks.out}/fds; env >{hooks.out}/.env; "
                             f"mv {hooks.out}/.env {hooks.out}/env\n")
     _, hooks = member_with_hooks(world, fill)
-    wait_until(lambda: os.path.exists(os.path.join(hooks.out, "env")), 20, "the hook to have run")
+    wait_until(lambda: os.path.exists(os.path.join(hooks.out, "env")), "the hook to have run")
     with open(os.path.join(hooks.out, "fds"), encoding="ascii") as f:
         assert set(f.read().split()) <= {"0", "1", "2", "3"}, "3 is the folder that ls reads"
     with open(os.path.join(hooks.out, "env"), encoding="ascii") as f:
@@ -244,7 +241,7 @@ def test_what_a_hook_writes_that_is_no_text_leaves_show_readable(world):
         hooks.add("leader", r"printf 'Stra\337e \033\377 '; exit 3")
         hooks.add("leader.d/long", r"printf 'a%.0s' 1; printf '\303\244%.0s' $(seq 300); exit 3")
     mgt1, _ = member_with_hooks(world, fill)
-    wait_until(lambda: mgt1.text.count("exited with status 3") == 2, 15, "both to have run")
+    wait_until(lambda: mgt1.text.count("exited with status 3") == 2, "both to have run")
     shown = mgt1.collective("show", "-v")
     assert shown.rc == 0 and shown.err.startswith("mgt1: 2 hooks have failed: "), shown
     assert "Stra?e ??" in shown.out, shown.out
@@ -272,24 +269,25 @@ def test_f46_a_hook_that_misbehaves_does_no_harm(world, bad):
     fill(hooks)
     world_leader.start()
     token = world_leader.invite("mgt2")
-    wait_until(world_leader.is_active, 10, "mgt1 to be active")
-    created = wait_until(world.leader_key, 10, "a leader").create_revision
+    wait_until(world_leader.is_active, "mgt1 to be active")
+    created = wait_until(world.leader_key, "a leader").create_revision
     lease = world.etcd.get(world.key("active/mgt1")).lease
     mgt2 = world.agent("mgt2")
     assert mgt2.join(world_leader, token).rc == 0
     began = time.monotonic()
-    wait_until(lambda: os.path.exists(f"{hooks.out}/.pid"), 15, "the hook to run")
+    wait_until(lambda: os.path.exists(f"{hooks.out}/.pid"), "the hook to run")
     world_leader.run("nodedefine", "n1-n20", "collective.manager=mgt1")
-    hooks.wait("manager-gained", deadline=20)
+    hooks.wait("manager-gained")
     took = time.monotonic() - began
     if bad != "fails":
         assert took >= 2.5, "the next event waits for the one before it"
-        world_leader.process.wait_for_line("timed out after 3.0s and was stopped", 10)
+        world_leader.process.wait_for_line("timed out after 3.0s and was stopped")
     else:
-        world_leader.process.wait_for_line("it does not work", 10)
+        world_leader.process.wait_for_line("it does not work")
     with open(f"{hooks.out}/.pid", encoding="ascii") as f:
         group = int(f.read())
-    wait_until(lambda: not _group_lives(group), 5, "all processes of the hook to be gone")
+    # They must not live on until the hook would have ended by itself.
+    wait_until(lambda: not _group_lives(group), "all processes of the hook to be gone", deadline=5)
     assert world.leader_key().create_revision == created, "the leader led all the time"
     assert world.etcd.get(world.key("active/mgt1")).lease == lease, "and kept its lease"
     last = world_leader.raw_show(True)["hooks"]["last"]
@@ -314,12 +312,11 @@ def test_quorum_is_told_beside_a_hook_that_takes_its_time(world):
         hooks.add("quorum-lost")
     mgt1, hooks = member_with_hooks(world, fill)
     mgt1.run("nodedefine", "n1", "collective.manager=mgt1")
-    wait_until(lambda: os.path.exists(f"{hooks.out}/.slow"), 15, "the slow hook to run")
+    wait_until(lambda: os.path.exists(f"{hooks.out}/.slow"), "the slow hook to run")
     mgt1.network("blackhole")
     env, _ = hooks.wait("quorum-lost", deadline=15)
     assert env["leader"] == "" and env["quorum"] == "no"
-    wait_until(lambda: mgt1.raw_show(True)["hooks"]["running"] == "manager-gained", 5,
-               "the slow one to be all that runs")
+    wait_until(lambda: mgt1.raw_show(True)["hooks"]["running"] == "manager-gained", "the slow one to be all that runs")
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -327,6 +324,6 @@ def test_an_agent_that_ends_does_not_wait_for_its_hooks(world):
     def fill(hooks):
         hooks.add("leader", f": >{hooks.out}/began; sleep 600\n")
     mgt1, hooks = member_with_hooks(world, fill)
-    wait_until(lambda: os.path.exists(os.path.join(hooks.out, "began")), 20, "the hook to run")
+    wait_until(lambda: os.path.exists(os.path.join(hooks.out, "began")), "the hook to run")
     assert mgt1.raw_show(True)["hooks"]["running"] == "leader"
     mgt1.term()  # does not wait as long as a hook may run

@@ -10,6 +10,7 @@ import threading
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT
 from harness.process import state_of
 from harness.wait import wait_until
@@ -41,11 +42,11 @@ class Unit:
 
     def close(self):
         self.listener.shutdown(socket.SHUT_RDWR)
-        self.thread.join(10)
+        self.thread.join(EVENTUALLY)
         self.listener.close()
         for runner in self.runners:
             runner.terminate()
-            runner.wait(10)
+            runner.wait(EVENTUALLY)
 
 
 @pytest.fixture(name="member", params=["unit", "agent"])
@@ -71,7 +72,7 @@ def make_member(world, request):
 def found(agent):
     agent.start()
     agent.invite("mgt2")
-    wait_until(agent.is_active, 10, "mgt1 to be active")
+    wait_until(agent.is_active, "mgt1 to be active")
 
 
 def last_run(agent, event):
@@ -97,12 +98,12 @@ def test_what_a_hook_leaves_in_the_background_goes_on(member):
     add("leader", f"( while :; do echo tick; echo tick >>{ticks}; sleep 0.05; done ) &\n"
                   f"echo $! >{ticks}.pid\n")
     found(agent)
-    assert wait_until(lambda: last_run(agent, "leader"), 15, "the hook to end")["status"] == 0
+    assert wait_until(lambda: last_run(agent, "leader"), "the hook to end")["status"] == 0
     pid = int(read(ticks + ".pid"))
     try:
         agent.term()
         before = len(read(ticks))
-        wait_until(lambda: len(read(ticks)) > before + 50, 10, "the program to go on")
+        wait_until(lambda: len(read(ticks)) > before + 50, "the program to go on")
         if unit:
             assert "tick" in read(unit.log)
             assert len(unit.runners) == 1
@@ -115,12 +116,12 @@ def test_of_a_hook_that_fails_the_last_lines_are_quoted(member):
     add("leader", "for i in $(seq 2000); do echo \"step $i\"; done\n"
                   "echo 'no route to the switch' >&2\nexit 3\n")
     found(agent)
-    run = wait_until(lambda: last_run(agent, "leader"), 15, "the hook to end")
+    run = wait_until(lambda: last_run(agent, "leader"), "the hook to end")
     assert run["status"] == 3 and run["error"].endswith("/hooks.d/leader exited with status 3")
     assert run["output"].splitlines() == [f"step {i}" for i in range(1997, 2001)] + [
         "no route to the switch"]
     line = "step 1997 / step 1998 / step 1999 / step 2000 / no route to the switch"
-    agent.process.wait_for_line(f"exited with status 3; output: {line}", 10)
+    agent.process.wait_for_line(f"exited with status 3; output: {line}")
     assert f"failed (exited with status 3), said {line}\n" in agent.collective("show", "-v").out
 
 
@@ -131,10 +132,10 @@ def test_a_hook_that_can_not_be_run_or_is_killed_is_told_as_such(member):
     with open(os.path.join(agent.path("hooks.d"), "manager-gained"), "w", encoding="ascii") as f:
         f.write("#!/no/such/interpreter\n")
     found(agent)
-    run = wait_until(lambda: last_run(agent, "leader"), 15, "the hook to end")
+    run = wait_until(lambda: last_run(agent, "leader"), "the hook to end")
     assert run["status"] == -1 and "was killed by signal 9" in run["error"]
     agent.run("nodedefine n1 collective.manager=mgt1")
-    run = wait_until(lambda: last_run(agent, "manager-gained"), 15, "the other hook to end")
+    run = wait_until(lambda: last_run(agent, "manager-gained"), "the other hook to end")
     assert run["status"] == -1
     assert "the interpreter in its #! line does not exist" in run["error"]
 
@@ -147,16 +148,17 @@ def test_a_hook_ends_with_its_deadline_and_with_its_agent(member, how):
                   f"( while :; do sleep 1; done ) &\necho $$ $! >{pids}.new; mv {pids}.new {pids}\n"
                   "while :; do sleep 1; done\n")
     found(agent)
-    wait_until(lambda: read(pids), 15, "the hook to run")
+    wait_until(lambda: read(pids), "the hook to run")
     if how == "end":
         agent.term()
     elif how == "kill":
         agent.kill()
     else:
-        wait_until(lambda: last_run(agent, "leader"), 15, "the hook to be ended")
-        agent.process.wait_for_line("timed out after 2.0s and was stopped", 10)
-    wait_until(lambda: not any(lives(pid) for pid in read(pids).split()), 10,
-               "the hook and what it has started to be gone")
+        wait_until(lambda: last_run(agent, "leader"), "the hook to be ended")
+        agent.process.wait_for_line("timed out after 2.0s and was stopped")
+    # They must not live on until the hook would have ended by itself.
+    wait_until(lambda: not any(lives(pid) for pid in read(pids).split()),
+               "the hook and what it has started to be gone", deadline=10)
 
 
 def test_without_its_unit_a_hook_runs_all_the_same(world):
@@ -169,6 +171,6 @@ def test_without_its_unit_a_hook_runs_all_the_same(world):
         f.write("#!/bin/sh\nenv | grep HOOKS_SOCKET\nexit 1\n")
     os.chmod(hook, 0o755)
     found(agent)
-    run = wait_until(lambda: last_run(agent, "leader"), 15, "the hook to end")
+    run = wait_until(lambda: last_run(agent, "leader"), "the hook to end")
     assert run["output"].startswith("(it ran with the limits of the agent's service: /")
     assert "HOOKS_SOCKET" not in run["output"]

@@ -12,6 +12,7 @@ import urllib.request
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.paths import TOP
 from harness.ports import free_port
@@ -95,7 +96,7 @@ def hook(agent, program, *events):
 
 
 def by_hand(program, *args):
-    return subprocess.run([program, *args], capture_output=True, text=True, check=False, timeout=60,
+    return subprocess.run([program, *args], capture_output=True, text=True, check=False, timeout=EVENTUALLY,
                           stdin=subprocess.DEVNULL, umask=0o077)
 
 
@@ -117,7 +118,7 @@ class Conserver:
         config = write(f"{self.home}/conserver.cf", CONSERVER % {"home": self.home})
         self.process = run(f"conserver of {agent.title}", "/usr/sbin/conserver", "-M", "127.0.0.1",
                            "-p", str(self.port), "-C", config, "-P", "/dev/null")
-        wait_until(self.consoles, 15, "conserver to answer")
+        wait_until(self.consoles, "conserver to answer")
         write(pid, str(self.process.pid))
         hook(agent, self.hook, "started", "manager-gained", "manager-lost", "quorum-lost", "quorum-regained")
 
@@ -126,7 +127,7 @@ class Conserver:
 
     def consoles(self):
         """{name: "up", "down" or whatever else conserver says of it}"""
-        told = subprocess.run(self.client("-u"), capture_output=True, text=True, check=False, timeout=20)
+        told = subprocess.run(self.client("-u"), capture_output=True, text=True, check=False, timeout=EVENTUALLY)
         return dict(line.split()[:2] for line in told.stdout.splitlines())
 
     def says(self, node, text, answer):
@@ -138,7 +139,7 @@ class Conserver:
             return read_until(terminal, answer, 1)
         try:
             read_until(terminal, b"for help]")
-            return wait_until(answered, 20, f"{node} to answer")
+            return wait_until(answered, f"{node} to answer")
         finally:
             os.kill(pid, signal.SIGKILL)
             os.waitpid(pid, 0)
@@ -172,24 +173,24 @@ def test_consoles_are_where_their_nodes_are_managed(world, run):
           "hardwaremanagement.manager=127.0.0.1/8", "secret.hardwaremanagementuser=admin",
           f"secret.hardwaremanagementpassword={PASSWORD}")
     by_hand(at1.hook)
-    wait_until(lambda: at1.consoles() == {"n1": "up", "n8": "down", "N9": "up"}, 15, "the consoles at mgt1")
+    wait_until(lambda: at1.consoles() == {"n1": "up", "n8": "down", "N9": "up"}, "the consoles at mgt1")
     with open(f"{mgt1.home}/consoles.cf", encoding="ascii") as f:
         assert 'console n8 { include collective; options ondemand; logfile ""; }\n' in f
     assert at1.says("n1", b"\rhello\r", b"HELLO")
     assert "console.method of N9 is not set" in subprocess.run(
-        at1.client("N9"), capture_output=True, text=True, check=False, timeout=20).stdout
+        at1.client("N9"), capture_output=True, text=True, check=False, timeout=EVENTUALLY).stdout
     refused = by_hand(at2.console, "n1")
     assert refused.returncode == 1 and "n1 is managed by mgt1, not by mgt2" in refused.stderr
 
     mgt1.network("blackhole")
-    wait_until(lambda: list(at1.consoles()) == ["no-nodes"], 15, "mgt1 to let go")
-    wait_until(lambda: at2.consoles() == {"n1": "up"}, 20, "mgt2 to have n1")
+    wait_until(lambda: list(at1.consoles()) == ["no-nodes"], "mgt1 to let go")
+    wait_until(lambda: at2.consoles() == {"n1": "up"}, "mgt2 to have n1")
     assert at2.says("n1", b"\ragain\r", b"AGAIN")
     refused = by_hand(at1.console, "n9")
     assert refused.returncode == 1 and "no quorum" in refused.stderr
 
     mgt1.network("pass")
-    wait_until(lambda: set(at1.consoles()) == {"n8", "N9"}, 20, "mgt1 to have what is still its own")
+    wait_until(lambda: set(at1.consoles()) == {"n8", "N9"}, "mgt1 to have what is still its own")
     for agent in (mgt1, mgt2):
         assert PASSWORD not in agent.text
         assert all(r["status"] == 0 for r in agent.raw_show(True)["hooks"]["last"]), agent.raw_show(True)
@@ -202,7 +203,7 @@ HURTS = "a \"b\" \\ 'c' $d `e` ü 字\n\t#"
 
 def targets(port):
     """{job: {node: (address, labels)}} as Prometheus has them."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/api/v1/targets?state=active", timeout=10) as answer:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/api/v1/targets?state=active", timeout=EVENTUALLY) as answer:
         active = json.load(answer)["data"]["activeTargets"]
     found = {"mgt1": {}, "mgt2": {}}
     for target in active:
@@ -236,7 +237,7 @@ def test_targets_are_where_their_nodes_are_managed(world, run):
              "custom_prometheus_address": f"127.0.0.1:{exporter}", "groups": "gpu,rack1,everything",
              "location_rack": "1"}
     by_hand(mgt1.path("prometheus"))
-    wait_until(lambda: len(targets(port)["mgt1"]) == 2, 20, "both nodes to be targets at mgt1")
+    wait_until(lambda: len(targets(port)["mgt1"]) == 2, "both nodes to be targets at mgt1")
     found = targets(port)["mgt1"]
     assert found["n2"] == (f"127.0.0.1:{exporter}", {**plain, "id_index": "2"})
     assert found["n1"] == (f"127.0.0.1:{exporter}", {
@@ -244,7 +245,7 @@ def test_targets_are_where_their_nodes_are_managed(world, run):
         "custom_a_b__": "2", "custom_node": "n1-1", "net_eth0_ipv4_address": "10.0.0.1/8"})
 
     mgt1.kill()
-    wait_until(lambda: set(targets(port)["mgt2"]) == {"n1", "n2"}, 25, "the nodes to be targets at mgt2")
+    wait_until(lambda: set(targets(port)["mgt2"]) == {"n1", "n2"}, "the nodes to be targets at mgt2")
     assert targets(port)["mgt2"]["n1"][1]["info_note"] == HURTS
     failed = by_hand(mgt1.path("prometheus"))
     assert failed.returncode == 1, failed

@@ -37,11 +37,11 @@ def waits_for_room(site, small, disk):
     def logged(text):
         return any(text in member.text for member in site.agents)
     process = small.etcd.process
-    wait_until(lambda: logged("database at small: this needs"), 90, "the lack of room to be reported")
+    wait_until(lambda: logged("database at small: this needs"), "the lack of room to be reported")
     assert not logged("defragmenting etcd's database at small")
     size = int(small.etcd.status()["dbSize"])
     disk.empty()
-    wait_until(lambda: int(small.etcd.status()["dbSize"]) < size, 90, "the file to shrink", every=0.5)
+    wait_until(lambda: int(small.etcd.status()["dbSize"]) < size, "the file to shrink", every=0.5)
     assert process.running
 
 
@@ -57,7 +57,7 @@ def test_the_only_server_waits_for_room_even_under_the_alarm(request, new_site):
     site.etcd.delete_prefix("/filler/")
     small.start()
     waits_for_room(site, small, disk)
-    wait_until(lambda: not site.etcd.alarms(), 90, "the alarm to end")
+    wait_until(lambda: not site.etcd.alarms(), "the alarm to end")
 
 
 @pytest.mark.takes(60)

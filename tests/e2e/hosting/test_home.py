@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.findings import findings, wait_finding, wait_no_finding
 from harness.firewall import on
 from harness.networks import Namespaces
@@ -14,7 +15,6 @@ from harness.second_network import add_campus, add_network, campus_address
 from harness.wait import wait_until
 
 RETURN = 30  # seconds in which a server uses its home again
-SUBSTITUTE = 60
 
 
 def listens_at(server):
@@ -36,14 +36,14 @@ def home_of(server):
 
 
 def wait_homes(servers):
-    wait_until(lambda: [home_of(one) for one in servers] == [one.host.ip for one in servers], 60, "the homes")
+    wait_until(lambda: [home_of(one) for one in servers] == [one.host.ip for one in servers], "the homes")
 
 
 def wait_substitute(server):
     wanted = f"{server.title} does not have its address {server.host.ip}, and uses {campus_address(server)} instead"
-    wait_until(lambda: wanted in [row["text"] for row in findings(server, "address_missing")], SUBSTITUTE, wanted)
+    wait_until(lambda: wanted in [row["text"] for row in findings(server, "address_missing")], wanted)
     if server.etcd.config:
-        wait_until(lambda: listens_at(server) == campus_address(server), SUBSTITUTE, "etcd to use the substitute")
+        wait_until(lambda: listens_at(server) == campus_address(server), "etcd to use the substitute")
 
 
 def power_cut(site, servers, late):
@@ -65,14 +65,14 @@ def give_back(site, servers, late):
     for server in late:
         server.host.readdress(server.host.ip)
     began = time.monotonic()
-    wait_until(lambda: all(map(at_home, servers)), RETURN, "all servers to use their homes")
+    wait_until(lambda: all(map(at_home, servers)), "all servers to use their homes", deadline=RETURN)
     site.seen(f"at home after {time.monotonic() - began:.1f} s")
     site.settled(servers)
     for server in servers:
-        wait_until(lambda s=server: f'"{s.host.ip}"' in announced(site, s), RETURN, "the home to be announced")
-        wait_until(lambda s=server: os.path.exists(f"{s.home}/members/{servers[-1].title}.sock"), 60, "its socket")
+        wait_until(lambda s=server: f'"{s.host.ip}"' in announced(site, s), "the home to be announced", deadline=RETURN)
+        wait_until(lambda s=server: os.path.exists(f"{s.home}/members/{servers[-1].title}.sock"), "its socket")
         assert server.collective("on", servers[-1].title, "true").rc == 0
-    answer = servers[-1].collective("status", "--wait", timeout=180)
+    answer = servers[-1].collective("status", "--wait")
     assert answer.rc == 0, answer
     servers[-1].run("nodedefine after")
     wait_homes(servers)
@@ -121,9 +121,9 @@ def test_a_service_node_is_told_that_the_heads_work_at_substitutes(new_site):
     wait_homes([*heads, sn1])
     mgt3.host.drop_address()
     wait_substitute(mgt3)
-    wait_until(lambda: campus_address(mgt3) in announced(site, mgt3), SUBSTITUTE, "the substitute to be announced")
+    wait_until(lambda: campus_address(mgt3) in announced(site, mgt3), "the substitute to be announced")
     for member in (mgt2, sn1):
-        wait_until(lambda m=member: "instead" in wait_finding(m, "address_missing", "mgt3")["text"], SUBSTITUTE,
+        wait_until(lambda m=member: "instead" in wait_finding(m, "address_missing", "mgt3")["text"],
                    "the others to know")
     screen = sn1.collective("status").out
     assert "member.address" in screen and "firewall" not in screen, screen
@@ -141,8 +141,8 @@ def test_a_member_without_quorum_learns_why_it_misses_the_only_voter(new_site):
     on(mgt1, "ip", "route", "replace", "default", "via", campus_address(mgt2))
     mgt1.host.drop_address()
     wait_until(lambda: f"if mgt1 runs, it may lack its address {mgt1.host.ip}" in wait_finding(mgt2, "quorum")["text"],
-               SUBSTITUTE, "the address to be named")
-    row = wait_finding(mgt2, "address_missing", "mgt1", deadline=SUBSTITUTE)
+               "the address to be named")
+    row = wait_finding(mgt2, "address_missing", "mgt1", deadline=EVENTUALLY)
     assert mgt1.host.ip in row["text"] and "member.address" in row["remedy"], row
     wait_substitute(mgt1)
     give_back(site, servers, [mgt1])
@@ -170,7 +170,7 @@ def test_a_renumbered_server_gets_a_new_home(new_site):
     wait_homes(servers)
     for server in servers[2:]:
         site.wire.readdress(server.host)
-    wait_until(lambda: all(home_of(one) == one.host.ip for one in servers), 2 * SUBSTITUTE, "the new homes")
+    wait_until(lambda: all(home_of(one) == one.host.ip for one in servers), "the new homes")
     wait_no_finding(servers[0], "address_missing")
     give_back(site, servers, [])
 
@@ -183,7 +183,7 @@ def test_a_founder_announces_the_address_at_which_it_was_joined(new_site):
     assert mgt2.start().collective("join", "10.88.0.1", "-i", token).rc == 0
     for server, address in zip(servers, ("10.88.0.1", "10.88.0.2")):
         assert f'"{address}"' in announced(site, server)
-        wait_until(lambda s=server, a=address: home_of(s) == a, 60, "the home")
+        wait_until(lambda s=server, a=address: home_of(s) == a, "the home")
 
 
 @pytest.mark.takes(25)
@@ -194,7 +194,7 @@ def test_a_member_without_a_route_is_not_sent_to_the_firewall(new_site):
     sn1.host.add_bridge("172.17.0.1")
     sn1.config["member"]["address"] = "172.17.0.1"
     sn1.restart()
-    remedy = wait_finding(mgt1, "member_port", deadline=60)["remedy"]
+    remedy = wait_finding(mgt1, "member_port", deadline=EVENTUALLY)["remedy"]
     assert "add a route to 172.17.0.1" in remedy and "firewall" not in remedy and "nft" not in remedy, remedy
 
 
@@ -233,9 +233,9 @@ def test_the_only_voter_returns_although_its_learner_is_off(new_site):
     mgt2.power_off()
     mgt1.host.drop_address()
     wait_substitute(mgt1)
-    wait_until(lambda: campus_address(mgt1) in announced(site, mgt1), SUBSTITUTE, "mgt1 to work at its substitute")
+    wait_until(lambda: campus_address(mgt1) in announced(site, mgt1), "mgt1 to work at its substitute")
     mgt1.host.readdress(mgt1.host.ip)
-    wait_until(lambda: listens_at(mgt1) == mgt1.host.ip, RETURN, "etcd to return")
+    wait_until(lambda: listens_at(mgt1) == mgt1.host.ip, "etcd to return", deadline=RETURN)
     site.settled([mgt1, sn1])
 
 

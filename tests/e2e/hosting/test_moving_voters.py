@@ -23,7 +23,7 @@ def wait_listed(site, servers):
             assert member["peerURLs"] == [server.etcd.config["listen-peer-urls"]], members
             assert [urlsplit(url).hostname for url in member["clientURLs"]] == [address(server)], members
         return True
-    wait_until(listed, 120, "the voters to be listed where they listen")
+    wait_until(listed, "the voters to be listed where they listen")
 
 
 def identities(site):
@@ -31,10 +31,9 @@ def identities(site):
 
 
 def stop_and_write(server, other):
-    wait_until(lambda: other.collective("status", "--can-stop", server.title).rc == 0, 60,
-               f"{server.title} to be spared")
+    wait_until(lambda: other.collective("status", "--can-stop", server.title).rc == 0, f"{server.title} to be spared")
     server.power_off()
-    wait_until(lambda: other.on_nodes("nodedefine", "n1").rc == 0 or other.run("nodelist") == "n1\n", 30,
+    wait_until(lambda: other.on_nodes("nodedefine", "n1").rc == 0 or other.run("nodelist") == "n1\n",
                "the others to take a write")
 
 
@@ -54,10 +53,10 @@ def test_two_voters_exchange_their_addresses(new_site):
         site.wire.readdress(server.host, taken)
         server.power_on(wait=False)
     # A stop must not be granted in the moment before the leader notices the exchange, so it is asked for at once.
-    wait_until(lambda: mgt2.collective("status", "--can-stop", "mgt1").rc == 0, 120, "mgt1 to be spared")
+    wait_until(lambda: mgt2.collective("status", "--can-stop", "mgt1").rc == 0, "mgt1 to be spared")
     listed = site.etcd.call("/v3/cluster/member/list", {})["members"]
     assert [m["peerURLs"] for m in listed if m["name"] == "mgt3"] == [[mgt3.etcd.config["listen-peer-urls"]]]
-    site.settled(servers, 120)
+    site.settled(servers)
     stop_and_write(mgt1, mgt2)
     wait_listed(site, [mgt2, mgt3])
     assert identities(site) == before, "no voter was replaced"
@@ -113,15 +112,15 @@ def test_a_voter_does_not_count_until_it_listens_where_it_is_listed(new_site):
     """A stop holds up the move of mgt3. The test changes its URL all the same, as a leader of 0.7.0 does."""
     site = new_site(confluent=None)
     servers = mgt1, mgt2, mgt3 = site.grown(3)
-    wait_until(lambda: mgt2.collective("drain", "--stop", "mgt2").rc == 0, 60, "mgt2 to hold a stop")
+    wait_until(lambda: mgt2.collective("drain", "--stop", "mgt2").rc == 0, "mgt2 to hold a stop")
     former = address(mgt3)
     mgt3.config["member"]["address"] = site.network.address(13)
     mgt3.restart()
-    wait_until(lambda: any("waiting for the stop of mgt2" in s.collective("show", "-v").out for s in servers), 60,
+    wait_until(lambda: any("waiting for the stop of mgt2" in s.collective("show", "-v").out for s in servers),
                "the move to wait")
     url = mgt3.etcd.config["listen-peer-urls"].replace(former, address(mgt3))
     site.etcd.call("/v3/cluster/member/update", {"ID": identities(site)["mgt3"], "peerURLs": [url]})
-    wait_until(lambda: "mgt3 is moving to another address" in repr(mgt1.collective("status", "--can-stop", "mgt2")), 30,
+    wait_until(lambda: "mgt3 is moving to another address" in repr(mgt1.collective("status", "--can-stop", "mgt2")),
                "mgt3 not to count")
     assert mgt1.collective("undrain", "mgt2").rc == 0
     wait_listed(site, servers)

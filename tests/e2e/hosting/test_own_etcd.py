@@ -10,7 +10,7 @@ import pytest
 
 from harness.checker import judge
 from harness.clock import Clock
-from harness.hosting import LONG_TTL, BuiltIn
+from harness.hosting import BuiltIn
 from harness.load import GAP, TIMEOUT, Load, judge_clusters
 from harness.networks import Namespaces
 from harness.own import table
@@ -61,8 +61,7 @@ def started_with(site, size=3, wanted=3):
 
 
 def offline(members, victim):
-    wait_until(lambda: all(m.raw_show()["offline"] == [victim.title] for m in members), 60,
-               f"{victim.title} to be offline")
+    wait_until(lambda: all(m.raw_show()["offline"] == [victim.title] for m in members), f"{victim.title} to be offline")
 
 
 def delete(site, leaving, others):
@@ -72,8 +71,8 @@ def delete(site, leaving, others):
         assert answer.rc == 0 or "is no longer a member" in answer.err, answer
         return True
     leaving.term()
-    wait_until(deleted, 60, f"{leaving.title} to be deleted", every=0.5)
-    wait_until(lambda: not leaving.etcd.running, 120, "its etcd to be removed", every=0.2)
+    wait_until(deleted, f"{leaving.title} to be deleted", every=0.5)
+    wait_until(lambda: not leaving.etcd.running, "its etcd to be removed", every=0.2)
     site.wait_voters(*table(len(others)))
 
 
@@ -118,7 +117,7 @@ def test_without_an_etcd_on_the_server_one_sentence_names_the_package(new_site):
         assert "etcd-server" in answer.err and "etcd.program" in answer.err, answer
     assert mgt1.collective("show").out == STANDALONE
     mgt1.install("default")
-    wait_until(lambda: mgt1.collective("invite", "mgt2").rc == 0, 20, "the installed etcd to be found")
+    wait_until(lambda: mgt1.collective("invite", "mgt2").rc == 0, "the installed etcd to be found")
 
 
 @pytest.mark.parametrize("installed", ["default", pytest.param("3.5", marks=pytest.mark.slow)], indirect=True)
@@ -134,7 +133,7 @@ def test_the_election_timeout_follows_the_ttl(new_site):
     mgt1.config["member"]["ttl"] = 6
     mgt1.write_config()
     mgt1.restart()
-    wait_until(lambda: mgt1.etcd.config["election-timeout"] == 500, 30, "the shorter election timeout")
+    wait_until(lambda: mgt1.etcd.config["election-timeout"] == 500, "the shorter election timeout")
 
 
 # ---- growing ----
@@ -180,7 +179,7 @@ def test_other_voters_cost_no_new_certificate_which_would_end_every_connection(n
     assert len(before) == 2, "the authority's and its own"
     for title in ("mgt2", "mgt3"):
         site.add(mgt1, title)
-    wait_until(lambda: len(mgt1.raw_show(verbose=True)["etcd"]) == 3, 120, "mgt1 to have three endpoints")
+    wait_until(lambda: len(mgt1.raw_show(verbose=True)["etcd"]) == 3, "mgt1 to have three endpoints")
     assert client_certificates(mgt1) == before
 
 
@@ -240,7 +239,7 @@ def test_f63_a_leader_killed_at_every_step_leaves_no_half_grown_etcd(new_site):
             leader.kill()
             leader.start()
         return now == [["mgt1", "mgt2", "mgt3"], []]
-    wait_until(killed_after_each_step, 90, "etcd to have three voters", every=0.05)
+    wait_until(killed_after_each_step, "etcd to have three voters", every=0.05)
     site.settled(members)
     site.wait_voters(3)
     site.note(f"etcd's members were: {seen}")
@@ -268,7 +267,8 @@ def test_f64_a_server_that_is_lost_is_replaced(new_site, tmp_path):
     load.goes_on()
     assert "mgt2" in site.voters()[0], "a server that restarts keeps its place"
     clock.jump(45)
-    wait_until(lambda: site.voters()[0] == {"mgt1", "mgt3", "mgt4"}, 40, "mgt4 to replace mgt2")
+    # The jumps have completed etcd.replace_after; without them it would take a minute.
+    wait_until(lambda: site.voters()[0] == {"mgt1", "mgt3", "mgt4"}, "mgt4 to replace mgt2", deadline=40)
     mgt2.power_on()
     site.settled(members)
     assert site.wait_voters(3) == {"mgt1", "mgt3", "mgt4"}
@@ -300,15 +300,16 @@ def test_f65_a_deleted_member_is_refused_by_etcd_with_its_own_files(new_site, in
     offline([mgt1, mgt2], mgt3)
     answer = mgt1.collective("delete", "mgt3")
     assert (answer.rc, answer.out) == (0, "Successfully deleted mgt3\n")
-    wait_until(lambda: not any(admitted(mgt3, url) for url in doors), 10, "etcd to refuse mgt3")
+    # A deletion locks the server out at once.
+    wait_until(lambda: not any(admitted(mgt3, url) for url in doors), "etcd to refuse mgt3", deadline=10)
     # of two servers one is a learner, whose etcd begins anew
     site.wait_voters(1, 1)
     assert all(admitted(mgt2, url) for url in doors), "and nobody else"
     removed = "voter-removed: mgt3 was removed as a voter by leader on mgt1: the server was deleted from the collective"
     assert removed in mgt1.history(args=("--member", "mgt3")), mgt1.history()
     mgt3.power_on()
-    wait_until(lambda: mgt3.raw_show()["state"] == "removed", 20, "mgt3 to know that it is out")
-    wait_until(lambda: not mgt3.etcd.running, 30, "its etcd to end")
+    wait_until(lambda: mgt3.raw_show()["state"] == "removed", "mgt3 to know that it is out")
+    wait_until(lambda: not mgt3.etcd.running, "its etcd to end")
     # the nodes that it still has are not its own, so nothing is to be discarded
     assert mgt3.join(mgt1, mgt1.invite("mgt3")).rc == 0
     site.wait_voters(3)
@@ -327,7 +328,7 @@ def test_a_server_that_is_deleted_may_be_the_only_one_with_the_database(new_site
     answer = mgt2.collective("delete", "mgt1")
     assert (answer.rc, answer.out) == (0, "Successfully deleted mgt1\n")
     assert "the other members still need the etcd on mgt1: leave it running" in answer.err, answer
-    wait_until(lambda: [m["name"] for m in mgt2.raw_show(True)["etcd_members"]] == ["mgt2"], 40,
+    wait_until(lambda: [m["name"] for m in mgt2.raw_show(True)["etcd_members"]] == ["mgt2"],
                "mgt2 alone to have the database")
     load.goes_on()
     load.judge()
@@ -352,7 +353,7 @@ def test_the_only_server_that_can_keep_the_database_is_not_deleted(new_site, pro
     assert mgt2.join(mgt1, token).rc == 0
     site.settled([mgt1, mgt2])
     if program:
-        wait_until(lambda: site.voters() == ({"mgt1"}, {None}), 40, "etcd to expect one on mgt2")
+        wait_until(lambda: site.voters() == ({"mgt1"}, {None}), "etcd to expect one on mgt2")
     mgt1.term()
     offline([mgt2], mgt1)
     answer = mgt2.collective("delete", "mgt1")
@@ -429,7 +430,7 @@ def test_f68_a_power_cut_of_all_servers_is_survived_in_any_order_of_return(new_s
     for member in members:
         member.power_on(wait=False)
     for member in members:
-        wait_until(member.answers, 15, f"{member.title} to answer on its socket")
+        wait_until(member.answers, f"{member.title} to answer on its socket")
     site.settled(members)
     site.wait_voters(3)
     load.goes_on()
@@ -447,7 +448,7 @@ def test_f69_servers_that_come_back_with_other_addresses_are_found(new_site):
         member.power_on()
         site.settled(members)
         wait_until(lambda m=member: m.config["member"]["address"] in str(site.etcd.call(
-            "/v3/cluster/member/list", {})["members"]), 20, f"etcd to know the new address of {member.title}")
+            "/v3/cluster/member/list", {})["members"]), f"etcd to know the new address of {member.title}")
         site.wait_voters(3)
     load.judge()
 
@@ -463,12 +464,12 @@ def test_a_network_of_containers_leads_to_no_other_server(new_site, restart):
     mgt3.host.add_bridge("172.17.0.1")
     mgt3.host.drop_address()
     mgt3.power_on()
-    wait_until(lambda: "172.17.0.1" in mgt3.etcd.config.get("listen-peer-urls", ""), 60, "etcd to try what there is")
+    wait_until(lambda: "172.17.0.1" in mgt3.etcd.config.get("listen-peer-urls", ""), "etcd to try what there is")
     if restart:
         mgt3.restart()
     site.wire.readdress(mgt3.host)
-    wait_until(lambda: mgt3.host.ip in str(site.etcd.list(site.key("active/"))), 60, "the others to be told where it is")
-    wait_until(lambda: mgt3.host.ip in str(site.etcd.call("/v3/cluster/member/list", {})["members"]), 60, "etcd, too")
+    wait_until(lambda: mgt3.host.ip in str(site.etcd.list(site.key("active/"))), "the others to be told where it is")
+    wait_until(lambda: mgt3.host.ip in str(site.etcd.call("/v3/cluster/member/list", {})["members"]), "etcd, too")
     site.wait_voters(3)
     assert mgt1.collective("on", "mgt3", "true").rc == 0
 
@@ -480,7 +481,7 @@ def test_f70_etcd_is_upgraded_one_server_after_the_other(new_site):
     agents = [m.process.pid for m in members]
     for member in members:
         member.install("3.5")
-    wait_until(lambda: all(m.etcd.running and m.etcd.status()["version"].startswith("3.5") for m in members), 90,
+    wait_until(lambda: all(m.etcd.running and m.etcd.status()["version"].startswith("3.5") for m in members),
                "all to run the new version", every=0.2)
     site.wait_voters(3)
     site.settled(members)
@@ -503,7 +504,7 @@ def test_f94_a_full_database_is_mended_though_nobody_can_lead(new_site, end):
         "action": "ACTIVATE", "alarm": "NOSPACE", "memberID": etcd.status()["header"]["member_id"]})
     for member in members:
         member.start()
-    wait_until(lambda: not site.etcd.alarms(), 60, "the alarm to end")
+    wait_until(lambda: not site.etcd.alarms(), "the alarm to end")
     site.settled(members)
     members[0].run("nodedefine n1")
 
@@ -522,7 +523,7 @@ def test_f71_agent_and_etcd_live_apart(new_site):
     assert etcds == [m.etcd.process.pid for m in members], "etcd went on"
     agents = [m.process.pid for m in members]
     members[1].etcd.process.signal(9)
-    wait_until(lambda: members[1].etcd.running, 20, "etcd to be started again")
+    wait_until(lambda: members[1].etcd.running, "etcd to be started again")
     site.wait_voters(3)
     assert agents == [m.process.pid for m in members], "the agents went on"
     load.goes_on()
@@ -550,7 +551,7 @@ def test_f72_a_founder_that_is_cut_off_takes_no_writes(new_site):
 def test_a_deleted_server_keeps_the_only_voter_until_another_one_has_taken_over(new_site):
     mgt1, mgt2 = new_site(confluent=None).grown(2)
     mgt1.term()
-    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, LONG_TTL + 30, "mgt1 to be deleted", every=0.3)
+    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, "mgt1 to be deleted", every=0.3)
     mgt1.start()  # it hears at once that it was deleted
-    wait_until(lambda: not mgt1.etcd.running, 60, "its etcd to be removed")
+    wait_until(lambda: not mgt1.etcd.running, "its etcd to be removed")
     mgt2.run("nodedefine n1")

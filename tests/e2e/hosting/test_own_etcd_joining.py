@@ -10,10 +10,9 @@ import threading
 
 import pytest
 
-from harness import detached
-from harness.hosting import LONG_TTL, BuiltIn
+from harness import EVENTUALLY, detached
+from harness.hosting import BuiltIn
 from harness.networks import Namespaces
-from harness.own import COMMAND_TIMEOUT
 from harness.released import use_released
 from harness.standin import StandIn
 from harness.wait import wait_until
@@ -38,7 +37,7 @@ def test_a_join_waits_for_a_founding_that_is_under_way(new_site):
     mgt2 = site.agent("mgt2", name="mgt2")
     with mgt2.session() as session:
         session.send({"collective": {"operation": "invite", "name": "mgt3"}})
-        mgt2.process.wait_for_line("builtin: idle -> starting", COMMAND_TIMEOUT)
+        mgt2.process.wait_for_line("builtin: idle -> starting")
         answer = mgt2.join(mgt1, token)
     assert answer.rc == 0, answer
     site.settled([mgt1, mgt2])
@@ -58,7 +57,7 @@ def test_a_single_server_has_nodes_and_no_collective(new_site):
         for command in ("resign", "history", "delete mgt2", "plan", "pause"):
             answer = mgt1.collective(*command.split())
             assert answer.rc == 1 and STANDALONE in answer.err, answer
-        wait_until(lambda: mgt1.ask("hardware")["writable"], 10, "its nodes to be writable")
+        wait_until(lambda: mgt1.ask("hardware")["writable"], "its nodes to be writable")
         assert mgt1.ask("hardware")["nodes"] == 4
         assert not listening(mgt1.config["member"]["address"], mgt1.port)
         mgt1.run("nodeattrib n1 location.u=3")
@@ -70,12 +69,12 @@ def test_a_single_server_has_nodes_and_no_collective(new_site):
 def test_a_single_server_says_why_nothing_can_be_changed(new_site):
     mgt1 = new_site(confluent=None).agent("mgt1", name="mgt1")
     mgt1.run("nodedefine n1")
-    wait_until(lambda: os.path.exists(os.path.join(mgt1.state_dir, "copy", "db")), 10, "the copy on disk")
+    wait_until(lambda: os.path.exists(os.path.join(mgt1.state_dir, "copy", "db")), "the copy on disk")
     mgt1.term()
     detached.kill(mgt1.home)
     os.rename(mgt1.etcd_path("data"), mgt1.etcd_path("kept"))
     mgt1.start()
-    wait_until(lambda: "etcd has no data" in str(mgt1.request("create", "/nodes/", {"name": "n2"})), 40,
+    wait_until(lambda: "etcd has no data" in str(mgt1.request("create", "/nodes/", {"name": "n2"})),
                "the reason to be told")
 
 
@@ -120,7 +119,7 @@ def test_a_single_server_that_is_called_otherwise_is_told_its_name_and_keeps_its
         (frame, *_) = mgt1.request("create", "/nodes/", {"name": "n2"})
         assert "joined as mgt1: set member.name" in frame.get("error", ""), frame
         return True
-    wait_until(told, 60, "it to be told", every=0.2)
+    wait_until(told, "it to be told", every=0.2)
     mgt1.config["member"]["name"] = "mgt1"
     mgt1.restart()
     mgt1.run("nodedefine n2")
@@ -159,7 +158,7 @@ def test_an_interrupted_founding_goes_on(new_site):
     mgt1 = new_site(confluent=None).agent("mgt1", name="mgt1")
     with mgt1.session() as session:
         session.send({"operation": "create", "path": "/nodes/", "parameters": {"name": "n1"}})
-        wait_until(lambda: mgt1.etcd.running, 10, "etcd to be started", every=0.01)
+        wait_until(lambda: mgt1.etcd.running, "etcd to be started", every=0.01)
         mgt1.kill()
     mgt1.start()
     mgt1.run("nodedefine n2")
@@ -190,7 +189,7 @@ def test_the_nodes_of_a_single_server_are_its_own_before_and_after_the_invitatio
     def served(names):
         frames = mgt1.request("retrieve", "/noderange/n1-n2/power/state")
         return sorted(n for f in frames for n, v in f.get("databynode", {}).items() if "state" in v) == names
-    wait_until(lambda: served(["n1", "n2"]), 10, "both nodes to have power")
+    wait_until(lambda: served(["n1", "n2"]), "both nodes to have power")
     mgt1.invite("mgt2")
     assert "n1: collective.manager: mgt1" in mgt1.run("nodeattrib n1 collective.manager")
     assert served(["n1"]) and "n1" in program.nodes()
@@ -220,7 +219,7 @@ def test_a_server_whose_etcd_is_too_old_is_named(new_site):
     answer = mgt2.join(mgt1, token)
     assert answer.rc == 0 and "too old" in answer.err, answer
     site.settled([mgt1, mgt2])
-    wait_until(lambda: "mgt2 can't host the" in mgt1.collective("show").err, 20, "show to name mgt2")
+    wait_until(lambda: "mgt2 can't host the" in mgt1.collective("show").err, "show to name mgt2")
 
 
 @pytest.mark.slow
@@ -304,7 +303,7 @@ def test_a_server_with_nodes_keeps_them_until_it_may_discard_them(new_site):
     assert mgt2.run("nodelist") == "" and "racks" not in mgt2.run("nodegrouplist")
     answer = mgt2.collective("restore", folder)
     assert answer.rc == 0, answer
-    wait_until(lambda: mgt1.run("nodelist") == "s1\ns2\ns3\n" and "racks" in mgt1.run("nodegrouplist"), 30,
+    wait_until(lambda: mgt1.run("nodelist") == "s1\ns2\ns3\n" and "racks" in mgt1.run("nodegrouplist"),
                "mgt1 to have what was restored on mgt2")
 
 
@@ -338,7 +337,7 @@ def test_a_server_that_has_lost_its_nodes_is_told_how_to_join(new_site):
     mgt2.power_on()
     bundle = mgt2.path("cfg", "collective")
     wait_until(lambda: f"remove {bundle}, restart collectived" in mgt2.collective(
-        "join", mgt1.server, "--discard", "-i", token).err, 20, "the remedy to be told")
+        "join", mgt1.server, "--discard", "-i", token).err, "the remedy to be told")
     mgt2.term()
     os.remove(bundle)
     mgt2.start()
@@ -355,10 +354,10 @@ def test_a_server_whose_etcd_others_need_has_to_be_deleted_before_it_joins_anoth
     mgt3.run("nodedefine n3")
     token = mgt3.invite("mgt1")
     # the collective notes a moment later than etcd that mgt2 has a copy, too
-    wait_until(lambda: "run 'collective delete mgt1' on mgt2" in mgt1.join(mgt3, token).err, 30, "the remedy to be told")
+    wait_until(lambda: "run 'collective delete mgt1' on mgt2" in mgt1.join(mgt3, token).err, "the remedy to be told")
     mgt2.run("nodedefine n1")
     mgt1.term()
-    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, LONG_TTL + 30, "mgt1 to be deleted", every=0.3)
+    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, "mgt1 to be deleted", every=0.3)
     mgt1.start()
     # it waits until mgt2's etcd has taken over
     answer = mgt1.join(mgt3, token)
@@ -377,14 +376,14 @@ def test_a_collective_that_is_away_for_a_moment_keeps_the_server_with_its_databa
     mgt3 = site.agent("mgt3", name="mgt3")
     token = mgt3.invite("mgt1")
     remedy = "run 'collective delete mgt1' on mgt2"
-    wait_until(lambda: remedy in mgt1.join(mgt3, token).err, 30, "the remedy to be told")
+    wait_until(lambda: remedy in mgt1.join(mgt3, token).err, "the remedy to be told")
     paused = mgt1.etcd.process if away == "etcd" else mgt2
     paused.stop()
     if away == "etcd":
         mgt1.loses_quorum()
     else:
-        wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], 60, "mgt2 to be offline")
-    with mgt1.session(timeout=COMMAND_TIMEOUT) as session:
+        wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], "mgt2 to be offline")
+    with mgt1.session(timeout=EVENTUALLY) as session:
         session.send({"collective": {"operation": "join", "server": mgt3.server, "invitation": token}})
         mgt1.raw_show()  # the agent has read the request
         paused.cont()
@@ -395,7 +394,7 @@ def test_a_collective_that_is_away_for_a_moment_keeps_the_server_with_its_databa
 
 def at_once(*commands):
     """The exit status and standard error of each, those that succeeded first."""
-    errors = [command.communicate(timeout=COMMAND_TIMEOUT)[1] for command in commands]
+    errors = [command.communicate(timeout=EVENTUALLY)[1] for command in commands]
     return sorted(zip((command.returncode for command in commands), errors))
 
 
@@ -423,7 +422,7 @@ def test_of_two_voters_that_leave_at_the_same_moment_one_is_refused(new_site):
     left, refused = at_once(*(m.spawn("join", other.server, "-i", token) for m, token in zip((mgt1, mgt2), tokens)))
     assert left[0] == 0 and refused[0] == 1, (left, refused)
     assert "is leaving the collective at the same time" in refused[1], refused
-    wait_until(lambda: mgt3.on_nodes("nodedefine", "n1").rc == 0, 30, "the others to go on")
+    wait_until(lambda: mgt3.on_nodes("nodedefine", "n1").rc == 0, "the others to go on")
 
 
 @pytest.mark.takes(45)
@@ -439,16 +438,16 @@ def test_the_last_voters_are_not_deleted_at_the_same_moment(new_site):
     site.settled(voters + others)
     for member in voters:
         member.term()
-    wait_until(lambda: all(len(m.raw_show()["offline"]) == 3 for m in others), 60, "the voters to be offline")
+    wait_until(lambda: all(len(m.raw_show()["offline"]) == 3 for m in others), "the voters to be offline")
     answers = at_once(*(others[i % 2].spawn("delete", m.title) for i, m in enumerate(voters)))
     assert answers[0][0] == 0 and answers[-1][0] == 1 and "the database" in answers[-1][1], answers
     others[0].knows(site.etcd.revision())
     answers = {name: others[0].collective("delete", name) for name in others[0].raw_show()["offline"]}
-    wait_until(lambda: len(site.voters()[0]) == 1, 60, "the deleted voters to be removed")
+    wait_until(lambda: len(site.voters()[0]) == 1, "the deleted voters to be removed")
     (kept,), _ = site.voters()
     assert [name for name, answer in answers.items() if answer.rc] == [kept], answers
     assert f"only {kept} hosts the database of this" in answers[kept].err, answers
-    wait_until(lambda: others[1].on_nodes("nodedefine", "n1").rc == 0, 30, "the collective to go on")
+    wait_until(lambda: others[1].on_nodes("nodedefine", "n1").rc == 0, "the collective to go on")
 
 
 @pytest.mark.takes(35)
@@ -463,13 +462,13 @@ def test_a_deletion_does_not_count_on_one_offline_voter(new_site):
     site.settled([*voters, mgt4])
     for member in voters:
         member.term()
-    wait_until(lambda: len(mgt4.raw_show()["offline"]) == 3, 60, "the voters to be offline")
+    wait_until(lambda: len(mgt4.raw_show()["offline"]) == 3, "the voters to be offline")
     assert mgt4.collective("delete", "mgt1").rc == 0
     mgt4.knows(site.etcd.revision())
     answer = mgt4.collective("delete", "mgt2")
     assert answer.rc == 1 and "only mgt2 and mgt3 host the database" in answer.err, answer
     voters[2].start()
-    wait_until(lambda: "mgt3" not in mgt4.raw_show()["offline"], 60, "mgt3 to be active")
+    wait_until(lambda: "mgt3" not in mgt4.raw_show()["offline"], "mgt3 to be active")
     answer = mgt4.collective("delete", "mgt2")
     assert answer.rc == 0, answer
 
@@ -497,7 +496,7 @@ def test_show_has_a_table_of_the_members_of_etcd(new_site):
         rows = members[2].raw_show(True)["etcd_members"]
         assert {r["name"]: r["role"] for r in rows} == {"mgt1": "voter", "mgt2": "voter", "mgt3": "voter"}, rows
         return all(r["answers"] and r.get("size", 0) > 0 and r["version"].startswith("3.") for r in rows)
-    wait_until(complete, 20, "all members of etcd to have answered")
+    wait_until(complete, "all members of etcd to have answered")
     text = members[2].collective("show", "-v").out
     assert re.search(r"\n    mgt1: https://\S+, voter, version 3\.\S+, database \d+ kB, last seen .* ago\n", text), text
     assert "etcd_members" not in members[2].raw_show()
@@ -515,10 +514,10 @@ def test_a_join_outlasts_an_etcd_that_the_inviter_still_lists(new_site):
     supervisor.stop()
     try:
         mgt2.etcd.process.signal(signal.SIGKILL)
-        wait_until(lambda: not mgt2.etcd.running, 30, "etcd on mgt2 to end")
+        wait_until(lambda: not mgt2.etcd.running, "etcd on mgt2 to end")
         joining = mgt4.spawn("join", mgt2.server, "-i", token)
-        wait_until(lambda: joining.poll() is not None or "a port is closed" in mgt4.text, 60, "the first attempt")
+        wait_until(lambda: joining.poll() is not None or "a port is closed" in mgt4.text, "the first attempt")
     finally:
         supervisor.cont()
-    assert joining.communicate(timeout=120) and joining.returncode == 0
-    wait_until(lambda: "mgt4" in mgt1.raw_show()["active"], 60, "mgt4 to be active")
+    assert joining.communicate(timeout=EVENTUALLY) and joining.returncode == 0
+    wait_until(lambda: "mgt4" in mgt1.raw_show()["active"], "mgt4 to be active")

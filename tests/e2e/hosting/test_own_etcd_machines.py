@@ -59,27 +59,27 @@ Leader: mgt1
 Active collective members:
     mgt2
     mgt3
-""", 30, "all to be active")
-    wait_until(lambda: voters(mgt3) == 3, 120, "three servers to keep the database")
+""", "all to be active")
+    wait_until(lambda: voters(mgt3) == 3, "three servers to keep the database")
     assert mgt1.run("systemctl", "show", "-P", "MainPID", "etcd") == theirs
     assert mgt3.run("collective", "on", "mgt1", "nodelist") == "n1\nn2\nn3\nn4\n"
     assert '{"level"' not in mgt1.run("journalctl", "-u", "collectived-etcd", "-o", "cat"), "it is for people"
 
     servers.switch_off("mgt1")
-    wait_until(lambda: mgt3.ask("nodedefine", "n5")[0] == 0, 120, "the others to go on")
+    wait_until(lambda: mgt3.ask("nodedefine", "n5")[0] == 0, "the others to go on")
 
     # all lose power, and the network of one comes up late, with another address
     servers.switch_off("mgt2", "mgt3")
     servers.hosts["mgt3"].drop_address()
     mgt2, = servers.switch_on("mgt2")
-    wait_until(lambda: "start mgt1 or mgt3, or fix" in mgt2.ask("collective", "show")[2], 120, "mgt2 to say what it waits for")
+    wait_until(lambda: "start mgt1 or mgt3, or fix" in mgt2.ask("collective", "show")[2], "mgt2 to say what it waits for")
     mgt1, mgt3 = servers.switch_on("mgt1", "mgt3")
-    wait_until(lambda: mgt2.ask("nodedefine", "n6")[0] == 0, 120, "two of three to go on")
+    wait_until(lambda: mgt2.ask("nodedefine", "n6")[0] == 0, "two of three to go on")
     servers.wire.readdress(servers.hosts["mgt3"])
-    wait_until(lambda: works(mgt3) and voters(mgt3) == 3, 120, "the third at its new address")
+    wait_until(lambda: works(mgt3) and voters(mgt3) == 3, "the third at its new address")
     assert mgt3.run("nodelist") == "n1\nn2\nn3\nn4\nn5\nn6\n"
     # the others were told where it is now
-    wait_until(lambda: mgt1.ask("collective", "on", "mgt3", "nodelist")[0] == 0, 120, "mgt1 to reach mgt3")
+    wait_until(lambda: mgt1.ask("collective", "on", "mgt3", "nodelist")[0] == 0, "mgt1 to reach mgt3")
 
 
 @pytest.mark.takes(60)
@@ -92,7 +92,7 @@ def test_f93_all_servers_move_into_another_network(servers):
     machines[0].run("nodedefine", "n1-n4")
     join(machines[1], machines[0])
     join(machines[2], machines[1])
-    wait_until(lambda: voters(machines[2]) == 3, 120, "three servers to keep the database")
+    wait_until(lambda: voters(machines[2]) == 3, "three servers to keep the database")
     for machine in machines:
         machine.run("systemctl", "stop", "collectived")
     servers.switch_off(*names)
@@ -102,14 +102,14 @@ def test_f93_all_servers_move_into_another_network(servers):
     machines = servers.switch_on(*names)
     for machine in machines:
         machine.write("/etc/hosts", known)
-    wait_until(lambda: "as this server did: collective rescue" in machines[0].ask("collective", "show")[2], 120,
+    wait_until(lambda: "as this server did: collective rescue" in machines[0].ask("collective", "show")[2],
                "the way out to be told")
     # where the database is complete: the others name that server
-    told = wait_until(lambda: [out for rc, out, _ in (m.ask("collective", "rescue", "-y") for m in machines) if rc == 0], 120,
+    told = wait_until(lambda: [out for rc, out, _ in (m.ask("collective", "rescue", "-y") for m in machines) if rc == 0],
                       "the rescue")
     assert "their addresses have changed" in told[0] and "Given up" not in told[0], told
     for machine in machines:
-        wait_until(lambda m=machine: works(m) and voters(m) == 3, 120, f"{machine.name} to follow")
+        wait_until(lambda m=machine: works(m) and voters(m) == 3, f"{machine.name} to follow")
         assert machine.run("nodelist") == "n1\nn2\nn3\nn4\n"
 
 
@@ -120,16 +120,16 @@ def test_a_server_that_shuts_down_hands_over(servers):
     mgt1.run("nodedefine", "n1-n4", "collective.manager=mgt1", "collective.managercandidates=mgt[1:3]")
     join(mgt2, mgt1)
     join(mgt3, mgt2)
-    wait_until(lambda: all(works(m) and voters(m) == 3 for m in machines), 120, "three voters")
+    wait_until(lambda: all(works(m) and voters(m) == 3 for m in machines), "three voters")
     mgt2.run("systemctl", "restart", "collectived")
-    wait_until(lambda: works(mgt2), 60, "mgt2 to be back")
+    wait_until(lambda: works(mgt2), "mgt2 to be back")
     assert "shut down" not in mgt2.run("collective", "history")
 
     mgt1.process.expected_exit = True
     mgt1.ask("systemctl", "poweroff")
-    wait_until(lambda: "mgt1" not in mgt2.run("nodeattrib", "n1-n4", "collective.manager"), 60, "the nodes to move")
+    wait_until(lambda: "mgt1" not in mgt2.run("nodeattrib", "n1-n4", "collective.manager"), "the nodes to move")
     assert ": mgt1 was shut down\n" in mgt2.run("collective", "history", "-n", "2")
-    mgt1.process.wait(60)
+    mgt1.process.wait()
     servers.switch_off("mgt1")
     mgt1, = servers.switch_on("mgt1")
     log = mgt1.run("journalctl", "-b", "-1", "-o", "cat")
@@ -165,7 +165,7 @@ def test_the_release_is_installed_upgraded_and_removed(servers):
     assert mgt1.run("nodedefine", "n1-n2", "collective.manager=mgt1") == "n1: created\nn2: created\n"
     join(mgt2, mgt1)
     join(mgt3, mgt2)
-    wait_until(lambda: etcd_versions(mgt3) == ["3.5"] * 3 and works(mgt3), 120, "three voters")
+    wait_until(lambda: etcd_versions(mgt3) == ["3.5"] * 3 and works(mgt3), "three voters")
     mgt2.run("nodegroupattrib", "everything", "collective.managercandidates=mgt1,mgt2,mgt3")
 
     def leases():
@@ -176,15 +176,15 @@ def test_the_release_is_installed_upgraded_and_removed(servers):
     for machine in machines:
         rpm(machine, "el9")
         assert libcrypto(machine) != "/usr/lib/collective"
-        wait_until(lambda at=machine: works(at), 60, f"the new agent of {machine.name}")
+        wait_until(lambda at=machine: works(at), f"the new agent of {machine.name}")
     assert leases() == before
     assert mgt3.run("nodeattrib", "n1", "collective.manager") == "n1: collective.manager: mgt1\n"
 
     # The snapshot of a rescue is restored by the bundled etcdutl.
     servers.switch_off("mgt2", "mgt3")
-    wait_until(lambda: not works(mgt1), 60, "mgt1 to lose quorum")
+    wait_until(lambda: not works(mgt1), "mgt1 to lose quorum")
     mgt1.run("collective", "rescue", "--yes", "--lost", "mgt2,mgt3")
-    wait_until(lambda: mgt1.ask("nodedefine", "n3")[0] == 0, 120, "mgt1 to work alone")
+    wait_until(lambda: mgt1.ask("nodedefine", "n3")[0] == 0, "mgt1 to work alone")
 
     for machine in (mgt1, *servers.switch_on("mgt2", "mgt3")):
         machine.run("rpm", "-e", "collective")
@@ -201,17 +201,17 @@ def test_native_and_bundled_packages_replace_each_other(servers):
     mgt1.run("nodedefine", "n1")
     join(mgt2, mgt1)
     join(mgt3, mgt1)
-    wait_until(lambda: etcd_versions(mgt1) == ["3.4"] * 3, 120, "three voters")
+    wait_until(lambda: etcd_versions(mgt1) == ["3.4"] * 3, "three voters")
     for n, machine in enumerate(machines, 1):
         machine.run("dpkg", "--force-unsafe-io", "-i", of_the_release(machine, "*.deb"))
-        wait_until(lambda n=n: etcd_versions(mgt1) == ["3.5"] * n + ["3.4"] * (3 - n) and works(mgt1), 120,
+        wait_until(lambda n=n: etcd_versions(mgt1) == ["3.5"] * n + ["3.4"] * (3 - n) and works(mgt1),
                    f"etcd 3.5 on {machine.name}")
 
     install(*machines)
     assert not mgt1.has("/usr/libexec/collective/etcd")
     servers.switch_off("mgt1", "mgt2", "mgt3")
     mgt1, mgt2, mgt3 = servers.switch_on("mgt1", "mgt2", "mgt3")
-    wait_until(lambda: etcd_versions(mgt1) == ["3.5"] * 3 and works(mgt1), 120, "the kept etcd after a loss of power")
+    wait_until(lambda: etcd_versions(mgt1) == ["3.5"] * 3 and works(mgt1), "the kept etcd after a loss of power")
     assert mgt3.run("nodelist") == "n1\n"
     mgt3.run("dpkg", "--remove", "collective")
     assert not mgt3.has("/usr/libexec/collective")

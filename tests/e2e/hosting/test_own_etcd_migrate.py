@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from harness import detached
+from harness import EVENTUALLY, detached
 from harness.hosting import External, Migrating
 from harness.load import Writer
 from harness.networks import Namespaces
@@ -71,7 +71,7 @@ def judge(members, writer):
     assert writer.kept, writer.last_error
     wanted = {f"load{number}" for number in writer.kept}
     for member in members:
-        wait_until(lambda m=member: wanted <= set(m.run("nodelist").split()), 10, f"{member.title} to have all nodes")
+        wait_until(lambda m=member: wanted <= set(m.run("nodelist").split()), f"{member.title} to have all nodes")
 
 
 MOVE_KINDS = ("migrated", "learner-added", "voter-added")
@@ -111,7 +111,7 @@ def test_there_and_back_under_load(moving):
     members = site.collective(3)
     before = prepared(members)
     writer = defines(members)
-    wait_until(lambda: len(writer.kept) > 5, 20, "some writes")
+    wait_until(lambda: len(writer.kept) > 5, "some writes")
 
     (title, own, printed), (_, external, printed_then) = procedure()
     assert title == "mgt1" and members[0].collective(*own).out == printed
@@ -121,7 +121,7 @@ def test_there_and_back_under_load(moving):
     site.wait_voters(3)
     assert facts(members[2]) == before
     kept = len(writer.kept)
-    wait_until(lambda: len(writer.kept) > kept + 5, 20, "further writes")
+    wait_until(lambda: len(writer.kept) > kept + 5, "further writes")
 
     another = site.hosting.new_external()
     site.hosting.configure(members[0], another)
@@ -131,7 +131,7 @@ def test_there_and_back_under_load(moving):
         member.restart()
     site.settled(members)
     before = facts(members[0])
-    wait_until(lambda: members[0].collective(*external).out == printed_then, 20, "the others to say so")
+    wait_until(lambda: members[0].collective(*external).out == printed_then, "the others to say so")
     site.cluster = another
     site.settled(members)
     assert facts(members[1]) == before
@@ -140,13 +140,13 @@ def test_there_and_back_under_load(moving):
                                               f"migrated: {moved}: from the built-in etcd to an external etcd"]
     assert sum(line.endswith(moved) for line in members[1].history("leader")) == 2, members[1].history()
     kept = len(writer.kept)
-    wait_until(lambda: len(writer.kept) > kept + 5, 20, "further writes")
+    wait_until(lambda: len(writer.kept) > kept + 5, "further writes")
     judge(members, writer)
     site.seen(f"nothing could be defined for {writer.longest_gap():.1f} s at most")
     writer.assert_gap(MOVE_GAP)
-    wait_until(lambda: not any(m.etcd.running for m in members), 30, "the members' own etcd to be ended")
+    wait_until(lambda: not any(m.etcd.running for m in members), "the members' own etcd to be ended")
     for member in members:
-        wait_until(lambda m=member: not os.path.exists(m.etcd_path("data")), 30, f"{member.title} to archive its data")
+        wait_until(lambda m=member: not os.path.exists(m.etcd_path("data")), f"{member.title} to archive its data")
         assert [name for name in os.listdir(member.etcd_path()) if name.startswith("data-")], "nothing is thrown away"
 
 
@@ -157,18 +157,18 @@ def works(site, members, node):
         def define(m=member):
             frames = m.request("create", "/noderange/", {"name": f"{node}-{m.title}"}, 5)
             return not any("errorcode" in frame for frame in frames)
-        wait_until(define, 20, f"{member.title} to define a node")
+        wait_until(define, f"{member.title} to define a node")
     names = {f"{node}-{m.title}" for m in members}
     for member in members:
-        wait_until(lambda m=member: names <= set(m.run("nodelist").split()), 10, f"{member.title} to have {names}")
+        wait_until(lambda m=member: names <= set(m.run("nodelist").split()), f"{member.title} to have {names}")
 
 
 def killed_when(site, member, to, reached):
     """The agent of the member that carries it out is killed at that moment, and started again."""
     command = member.spawn("migrate", to)
-    wait_until(reached, 60, "the moment to come", every=0.001)
+    wait_until(reached, "the moment to come", every=0.001)
     member.kill()
-    command.communicate(timeout=20)
+    command.communicate(timeout=EVENTUALLY)
     site.note(f"{member.title} was killed")
     time.sleep(0.1)
     member.start()
@@ -235,7 +235,7 @@ def test_what_is_changed_by_hand_meanwhile_is_not_lost(moving):
     former = site.etcd
     mgt1.run("nodedefine n1-n4000")
     command = mgt1.spawn("migrate", "own")
-    wait_until(lambda: former.get(site.key(MIGRATION)), 20, "the migration to begin", every=0.001)
+    wait_until(lambda: former.get(site.key(MIGRATION)), "the migration to begin", every=0.001)
     there = set()
     for number in range(1, 21):
         former.delete(site.key(f"nodes/n{number}/groups"))
@@ -243,7 +243,7 @@ def test_what_is_changed_by_hand_meanwhile_is_not_lost(moving):
         if not former.get(site.key(MOVED)):
             there.add(number)
         time.sleep(0.03)
-    assert command.communicate(timeout=60)[0] == OWN.format("mgt1")
+    assert command.communicate(timeout=EVENTUALLY)[0] == OWN.format("mgt1")
     site.cluster = site.hosting.built_in
     keys = {key.key for key in site.etcd.list(site.key("nodes/"))}
     assert there
@@ -256,7 +256,7 @@ def test_a_member_that_was_offline_asks_the_others(moving):
     site = moving()
     mgt1, mgt2, mgt3 = members = site.collective(3)
     mgt3.kill()
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], 45, "mgt3 to be offline")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], "mgt3 to be offline")
     answer = migrated(mgt1, "builtin", OWN.format("mgt1"))
     assert answer.err == "mgt3 is offline and will switch over when it returns\n"
     site.cluster = site.hosting.built_in
@@ -276,21 +276,21 @@ def test_who_gives_up_goes_on_with_the_present_etcd(moving):
     mgt1.run("nodedefine n1-n3000")
     for end in (lambda command: command.send_signal(signal.SIGINT), lambda _: mgt2.collective("migrate", "stop")):
         command = mgt1.spawn("migrate", "own")
-        wait_until(lambda: site.etcd.get(site.key(MIGRATION)), 20, "the migration to begin", every=0.001)
+        wait_until(lambda: site.etcd.get(site.key(MIGRATION)), "the migration to begin", every=0.001)
         end(command)
-        assert command.communicate(timeout=20)[0] == ""
+        assert command.communicate(timeout=EVENTUALLY)[0] == ""
         works(site, members, f"pid{command.pid}")
         assert not site.etcd.get(site.key(MOVED))
-        wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
+        wait_until(lambda: not mgt1.etcd.running, "the etcd that was begun to be ended")
     # before it has a key in etcd: it waits for mgt2 to try its port
     mgt2.stop()
     command = mgt1.spawn("migrate", "builtin")
-    wait_until(lambda: mgt1.etcd.running, 20, "its etcd to start")
+    wait_until(lambda: mgt1.etcd.running, "its etcd to start")
     migrated(mgt1, "stop", "The collective stays with its present etcd\n")
     mgt2.cont()
-    assert "was stopped by an administrator" in command.communicate(timeout=20)[1]
+    assert "was stopped by an administrator" in command.communicate(timeout=EVENTUALLY)[1]
     works(site, members, "early")
-    wait_until(lambda: not mgt1.etcd.running, 20, "the etcd that was begun to be ended")
+    wait_until(lambda: not mgt1.etcd.running, "the etcd that was begun to be ended")
     refused(mgt2, "stop", "is not being moved")
     refused(mgt1, "external", "already uses an external etcd")
     migrated(mgt1, "builtin", OWN.format("mgt1"))
@@ -302,7 +302,7 @@ def test_without_an_etcd_on_the_server_its_package_is_named(moving):
     refused(mgt1, "own", "etcd-server")
     mgt1.run("nodedefine n1")
     mgt1.install("default")
-    wait_until(lambda: mgt1.collective("migrate", "own").out == OWN.format("mgt1"), 30, "the installed etcd to be found")
+    wait_until(lambda: mgt1.collective("migrate", "own").out == OWN.format("mgt1"), "the installed etcd to be found")
     assert mgt1.run("nodelist") == "n1\n"
 
 
@@ -343,7 +343,7 @@ def test_members_that_would_not_reach_the_etcd_are_named(new_site):
     site.wire.between([mgt1.host], [mgt2.host], down=True)
     refused(mgt1, "own", "cannot ask mgt2 whether it can reach the required port 13002/tcp on mgt1")
     site.wire.heal()
-    wait_until(lambda: mgt1.collective("migrate", "own").out == OWN.format("mgt1"), 60, "the members to reach each other")
+    wait_until(lambda: mgt1.collective("migrate", "own").out == OWN.format("mgt1"), "the members to reach each other")
     site.cluster.members[0].kill()
     site.settled(members)
     for member in members:
@@ -359,19 +359,19 @@ def test_an_etcd_that_was_left_is_not_used_again(moving):
     former, another = site.hosting.externals[0], site.hosting.new_external()
     migrated(mgt1, "builtin", OWN.format("mgt1"))
     site.hosting.configure(mgt1, another)
-    wait_until(lambda: mgt1.collective("migrate", "external").out == EXTERNAL, 20, "the collective to move again")
+    wait_until(lambda: mgt1.collective("migrate", "external").out == EXTERNAL, "the collective to move again")
     site.hosting.configure(mgt1, former)
     mgt1.restart()
-    wait_until(lambda: "collective adopt" in mgt1.collective("show").err, 20, "the other cluster to be noticed")
+    wait_until(lambda: "collective adopt" in mgt1.collective("show").err, "the other cluster to be noticed")
     mgt1.collective("adopt")
-    wait_until(lambda: "still specifies the old etcd" in mgt1.collective("show").err, 20, "show to tell")
+    wait_until(lambda: "still specifies the old etcd" in mgt1.collective("show").err, "show to tell")
     answer = mgt1.request("create", "/noderange/", {"name": "lost"}, 15)
     assert any("errorcode" in frame for frame in answer), answer
     site.hosting.configure(mgt1, another)
     mgt1.restart()
-    wait_until(lambda: "collective adopt" in mgt1.collective("show").err, 20, "the other cluster to be noticed")
+    wait_until(lambda: "collective adopt" in mgt1.collective("show").err, "the other cluster to be noticed")
     mgt1.collective("adopt")
-    wait_until(mgt1.is_active, 30, "mgt1 to be back")
+    wait_until(mgt1.is_active, "mgt1 to be back")
     assert mgt1.run("nodelist") == ""
 
 

@@ -40,7 +40,7 @@ def test_data_of_another_user_is_named_with_the_chown_and_kept(new_site, size, p
         finding = wait_finding(members[0], "etcd_server", server.title)
         assert f"etcd's user can't use {server.etcd_path(part)}: Permission denied" in finding["text"]
         return finding
-    finding = wait_until(named, 40, "the cause")
+    finding = wait_until(named, "the cause")
     _, command = finding["text"].split("; run: ")
     assert command.startswith("chown -R ")
     if size == 1:

@@ -45,7 +45,7 @@ def aged(member, site):
 
 
 def knows_the_others(member, others):
-    wait_until(lambda: len(field(member, "member")) == others, 20, f"{member.title} to list {others} members")
+    wait_until(lambda: len(field(member, "member")) == others, f"{member.title} to list {others} members")
 
 
 @pytest.mark.takes(25)
@@ -63,7 +63,7 @@ def test_a_reinstalled_server_with_old_files_asks_the_others(new_site):
     assert site.network.address(99) not in str(field(mgt3, "endpoint"))
     assert {url.split("//")[1].split(":")[0] for url in field(mgt3, "endpoint")} >= {
         site.network.address(1), site.network.address(2)}
-    mgt3.process.wait_for_line("has a newer bundle: switching to it", 5)
+    mgt3.process.wait_for_line("has a newer bundle: switching to it")
 
 
 @pytest.mark.takes(25)
@@ -91,11 +91,11 @@ def test_a_deleted_server_with_old_files_hears_that_it_was_deleted(new_site):
     knows_the_others(mgt3, 2)
     old = aged(mgt3, site)
     mgt3.power_off()
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], 20, "mgt3 to be offline")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], "mgt3 to be offline")
     assert mgt1.collective("delete", "mgt3").rc == 0
     mgt3.restore(old)
     mgt3.power_on(wait=False)
-    wait_until(lambda: "it was deleted" in mgt3.raw_show(True)["channel"].get("error", ""), 20, "mgt3 to be refused")
+    wait_until(lambda: "it was deleted" in mgt3.raw_show(True)["channel"].get("error", ""), "mgt3 to be refused")
     holds_for(lambda: field(mgt3, "revision") == ["1"], 2, "it gets no bundle")
     site.settled([mgt1, mgt2])
 
@@ -109,24 +109,24 @@ def test_a_service_node_that_was_off_while_all_heads_were_replaced(new_site, way
     with site.set_up():
         sn1 = site.add(mgt1, "sn1", "-n")
         mgt1.run("nodedefine n1")
-        wait_until(lambda: sn1.run("nodelist") == "n1\n", 20, "sn1 to have the node")
+        wait_until(lambda: sn1.run("nodelist") == "n1\n", "sn1 to have the node")
         site.saved([sn1])
         sn1.power_off()
         mgt2 = site.add(mgt1, "mgt2")
     site.wait_voters(1, 1)
     mgt1.term()
-    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, 60, "mgt1 to be deleted")
-    wait_until(lambda: site.voters() == ({"mgt2"}, set()), 60, "mgt2 to be the only voter")
+    wait_until(lambda: mgt2.collective("delete", "mgt1").rc == 0, "mgt1 to be deleted")
+    wait_until(lambda: site.voters() == ({"mgt2"}, set()), "mgt2 to be the only voter")
     mgt1.power_off()
-    wait_until(lambda: mgt2.run("nodedefine n2"), 30, "mgt2 to go on alone")
+    wait_until(lambda: mgt2.run("nodedefine n2"), "mgt2 to go on alone")
     if way == "reinstalled-after-rekey":
         assert mgt2.collective("rekey").rc == 0
         sn1.reinstall()
     sn1.power_on(wait=False)
 
     remedy = f"On sn1: collective join --if-needed {mgt2.host.ip}"
-    wait_until(lambda: wait_finding(mgt2, "offline", "sn1")["remedy"] == remedy, 60, "the remedy on the head")
-    wait_until(lambda: wait_finding(sn1, "quorum")["text"].endswith(remedy.removeprefix("On sn1")), 60,
+    wait_until(lambda: wait_finding(mgt2, "offline", "sn1")["remedy"] == remedy, "the remedy on the head")
+    wait_until(lambda: wait_finding(sn1, "quorum")["text"].endswith(remedy.removeprefix("On sn1")),
                "the command on the service node")
     if way == "with-invitation":
         answer = sn1.join(mgt2, mgt2.invite("sn1", "-n"))
@@ -134,7 +134,7 @@ def test_a_service_node_that_was_off_while_all_heads_were_replaced(new_site, way
         answer = sn1.collective(*shlex.split(remedy)[3:])
     assert (answer.rc, answer.out) == (0, "Success\n"), answer
     site.settled([mgt2, sn1])
-    wait_until(lambda: sn1.run("nodelist") == "n1\nn2\n", 20, "sn1 to have the present nodes")
+    wait_until(lambda: sn1.run("nodelist") == "n1\nn2\n", "sn1 to have the present nodes")
     assert "sn1 (nonvoting)" in mgt2.collective("show").out
 
 
@@ -144,7 +144,7 @@ def forget_the_old_members(member):
                                stderr=subprocess.DEVNULL)
     try:
         wait_until(lambda: member.client().call("/v3/kv/deleterange", {
-            "key": base64.b64encode(b"/confluent/etcd/members").decode()}), 20, "the restored etcd to answer")
+            "key": base64.b64encode(b"/confluent/etcd/members").decode()}), "the restored etcd to answer")
     finally:
         process.terminate()
         process.wait()
@@ -189,16 +189,16 @@ def test_two_servers_that_return_after_a_rescue_give_up_the_old_etcd(new_site, a
         member.power_off()
     rescue(mgt1, others)
     mgt1.power_on()
-    wait_until(mgt1.has_quorum, 30, "mgt1 to go on alone")
+    wait_until(mgt1.has_quorum, "mgt1 to go on alone")
     mgt1.run("nodedefine since")
     if not at_once:
         mgt1.power_off()
     for member in others:
         member.power_on(wait=False)
     if not at_once:
-        wait_until(lambda: all(m.has_quorum() for m in others), 40, "the old etcd to answer")
+        wait_until(lambda: all(m.has_quorum() for m in others), "the old etcd to answer")
         mgt1.power_on()
-    wait_until(lambda: all(field(m, "epoch") == ["1"] for m in others), 60, "the others to hear of the rescue")
+    wait_until(lambda: all(field(m, "epoch") == ["1"] for m in others), "the others to hear of the rescue")
     site.settled(members)
     assert [m.run("nodelist") for m in members] == ["since\n"] * 3
     site.wait_voters(3)

@@ -44,15 +44,15 @@ def test_after_a_change_of_the_key_etcd_refuses_who_has_the_former_one(new_site,
     assert all(serves(m, stolen) for m in members)
     runs = [m.etcd.process.pid for m in members]
     load = Load(site, members)
-    wait_until(lambda: has_begun(members[1].ask("rekey")), 20, "a change to be under way")
-    wait_until(lambda: not any(serves(m, stolen) for m in members), 90, "every etcd to refuse the former key")
+    wait_until(lambda: has_begun(members[1].ask("rekey")), "a change to be under way")
+    wait_until(lambda: not any(serves(m, stolen) for m in members), "every etcd to refuse the former key")
     for member in members:
-        wait_until(lambda m=member: is_over(m), 30, "the change to end")
+        wait_until(lambda m=member: is_over(m), "the change to end")
         with open(member.path("cfg/collective"), encoding="utf-8") as f:
             assert "held-key" not in f.read(), "the former key is gone"
     # nobody could read the records in an earlier snapshot any more
     changed = site.etcd.get(site.key("rekey/state")).mod_revision
-    wait_until(lambda: int(json.loads(site.etcd.get(site.key("etcd/snapshot")).value)["revision"]) >= changed, 60,
+    wait_until(lambda: int(json.loads(site.etcd.get(site.key("etcd/snapshot")).value)["revision"]) >= changed,
                "a snapshot with the new key")
     site.wait_voters(*table(size))
     assert not set(runs) & {m.etcd.process.pid for m in members}, "each was restarted"

@@ -52,7 +52,7 @@ def kept_twice(site):
 def follow(site, survivor, others):
     """Waits until all of them are members of the survivor's new etcd. One that returns may see its own former etcd for a
     moment."""
-    wait_until(lambda: all(m.etcd.cluster_id == survivor.etcd.cluster_id for m in others), 60,
+    wait_until(lambda: all(m.etcd.cluster_id == survivor.etcd.cluster_id for m in others),
                f"the others to follow {survivor.title}", every=0.1)
     site.settled([survivor, *others])
 
@@ -102,7 +102,7 @@ def test_f80_one_of_three_servers_goes_on_alone(new_site, installed):
     load.goes_on()
     judge_rescued(site, before, load, killed_at)
     rescued = "the collective was rescued by root on mgt3"
-    wait_until(lambda: mgt3.history("failover"), 45, "the nodes of mgt1 to be moved", every=0.2)
+    wait_until(lambda: mgt3.history("failover"), "the nodes of mgt1 to be moved", every=0.2)
     first, *rest = mgt3.history("rescued", "leader", "resign", "failover")[-3:]
     assert re.fullmatch(rf"rescued: {rescued}: from the data of mgt3, at revision \d+", first), mgt3.history()
     assert rest == [f"leader: mgt1 -> mgt3: {rescued}",
@@ -113,7 +113,7 @@ def test_f80_one_of_three_servers_goes_on_alone(new_site, installed):
     mgt2.power_on()
     follow(site, mgt3, [mgt1, mgt2])
     site.wait_voters(3)
-    wait_until(lambda: len(mgt3.history("voter-added")) == 4, 10, "the entries of all new voters")
+    wait_until(lambda: len(mgt3.history("voter-added")) == 4, "the entries of all new voters")
     assert sorted(mgt3.history("voter-added")) == [
         f"voter-added: {name} was made a voter by leader on {leader}"
         for name, leader in (("mgt1", "mgt3"), ("mgt2", "mgt1"), ("mgt2", "mgt3"), ("mgt3", "mgt1"))]
@@ -182,9 +182,9 @@ def test_f84_a_snapshot_is_enough(new_site, installed):
     members = site.grown(3)
     mgt1, mgt2, mgt3 = members
     mgt1.run("nodedefine n1-n3")
-    first = wait_until(lambda: kept_twice(site), 60, "the first snapshot to be on two servers")
+    first = wait_until(lambda: kept_twice(site), "the first snapshot to be on two servers")
     site.etcd.delete(site.key("etcd/snapshot"))
-    (name,) = wait_until(lambda: kept_twice(site) - first, 60, "another one, with these nodes")
+    (name,) = wait_until(lambda: kept_twice(site) - first, "another one, with these nodes")
     holder = next(m for m in members if name in snapshots(m))
     with open(holder.etcd_path("snapshots", name), "rb") as f:
         snapshot = f.read()
@@ -276,7 +276,7 @@ def test_f87_a_snapshot_that_cant_be_written_is_told_and_tried_again(new_site, t
     clock = Clock(tmp_path)
     site = new_site(confluent=None, env=clock.env)
     members = site.grown(2)
-    first = wait_until(lambda: kept_twice(site), 60, "the first snapshot to be on two servers")
+    first = wait_until(lambda: kept_twice(site), "the first snapshot to be on two servers")
     leader = next(m for m in members if m.title == members[0].leader())
     folder = leader.etcd_path("snapshots")
     os.rename(folder, folder + ".away")
@@ -289,11 +289,11 @@ def test_f87_a_snapshot_that_cant_be_written_is_told_and_tried_again(new_site, t
         facts = leader.raw_show(True)
         problems = [row["text"] for row in facts["attention"] if row["about"].startswith("snapshot")]
         return len(problems) == 1 and folder in problems[0] and folder in facts["etcd_snapshot"].get("error", "")
-    wait_until(told, 30, "the problem to be told")
+    wait_until(told, "the problem to be told")
     os.remove(folder)
     clock.jump(40)
-    wait_until(lambda: kept_twice(site) - first, 60, "another snapshot on two servers")
-    wait_until(lambda: not [row for row in members[0].raw_show()["attention"] if "snapshot" in row["about"]], 20,
+    wait_until(lambda: kept_twice(site) - first, "another snapshot on two servers")
+    wait_until(lambda: not [row for row in members[0].raw_show()["attention"] if "snapshot" in row["about"]],
                "nothing to be wrong any more")
 
 
@@ -312,7 +312,7 @@ def test_f88_all_servers_lose_power_and_one_returns(new_site, installed):
     mgt3 = members[2]
     load.members = [mgt3]
     mgt3.power_on()
-    wait_until(lambda: mgt3.etcd.running, 20, "its etcd to run")
+    wait_until(lambda: mgt3.etcd.running, "its etcd to run")
     answer = mgt3.collective("rescue", "-y", "--lost", "mgt1,mgt2")
     assert answer.rc == 0, answer
     load.goes_on()
@@ -408,7 +408,7 @@ def make_waiting(new_site, tmp_path):
 def test_f96_a_rescue_that_waits_gives_way_to_a_later_one(waiting):
     site, mgt1, _, mgt3 = waiting
     mgt1.power_on()
-    answer = wait_until(lambda: mgt1.collective("rescue", "-y", "--lost", "mgt2"), 30, "an answer")
+    answer = wait_until(lambda: mgt1.collective("rescue", "-y", "--lost", "mgt2"), "an answer")
     assert answer.rc == 0, answer
     mgt1.run("nodedefine n2")
     mgt3.install("default")
@@ -428,14 +428,14 @@ def test_f97_a_rescue_that_waits_ends_when_the_majority_is_back(waiting, off):
         mgt3.power_off()
     mgt1.power_on()
     mgt2.power_on()
-    wait_until(mgt1.has_quorum, 60, "the two to go on")
+    wait_until(mgt1.has_quorum, "the two to go on")
     mgt1.run("nodedefine n2")
     mgt3.install("default")
     if off:
         mgt3.power_on()
     site.settled([mgt1, mgt2, mgt3])
     # Until then the supervisor may run the rescued etcd, which wait_voters() takes for the voter.
-    wait_until(lambda: not os.path.exists(mgt3.path("cfg", "rescue")), 60, "the rescue to be given up")
+    wait_until(lambda: not os.path.exists(mgt3.path("cfg", "rescue")), "the rescue to be given up")
     site.wait_voters(3)
     assert [m.run("nodelist") for m in (mgt1, mgt2, mgt3)] == ["n1\nn2\n"] * 3
 
@@ -448,12 +448,12 @@ def test_f99_a_deleted_server_carries_out_no_rescue(waiting):
     mgt3.power_off()
     mgt1.power_on()
     mgt2.power_on()
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], 60, "the two to go on")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt3"], "the two to go on")
     assert mgt1.collective("delete", "mgt3").rc == 0
     mgt3.install("default")
     mgt3.power_on()
-    wait_until(lambda: not os.path.exists(mgt3.path("cfg", "rescue")), 60, "the rescue to be given up")
-    wait_until(lambda: mgt3.raw_show()["state"] == "removed" and not mgt3.etcd.running, 60, "mgt3 to know that it is out")
+    wait_until(lambda: not os.path.exists(mgt3.path("cfg", "rescue")), "the rescue to be given up")
+    wait_until(lambda: mgt3.raw_show()["state"] == "removed" and not mgt3.etcd.running, "mgt3 to know that it is out")
     site.settled([mgt1, mgt2])
 
 
@@ -476,7 +476,7 @@ def test_f89_the_survivor_that_has_more_is_named(new_site):
         answer = mgt5.collective("rescue")
         assert "mgt4 has newer data than this server" in answer.out, answer
         return True
-    wait_until(told, 20, "mgt5 to say that mgt4 has more", every=0.5)
+    wait_until(told, "mgt5 to say that mgt4 has more", every=0.5)
     answer = mgt5.collective("rescue", "-y", "--lost", names)
     assert answer.rc == 1 and "run the command there" in answer.err, answer
     answer = mgt4.collective("rescue", "-y", "--lost", names)

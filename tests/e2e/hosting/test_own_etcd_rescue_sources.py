@@ -32,7 +32,7 @@ def empty_database(folder):
          "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}"],
         cwd=folder, stderr=subprocess.DEVNULL)
     try:
-        wait_until((folder / "data" / "member" / "wal").exists, 30, "etcd to write its data")
+        wait_until((folder / "data" / "member" / "wal").exists, "etcd to write its data")
     finally:
         process.terminate()
         process.wait()
@@ -82,7 +82,7 @@ def test_the_newest_data_are_named_and_newer_caches_are_saved(new_site, tmp_path
     shutil.copyfile(empty_database(tmp_path), mgt2.etcd_path(*DATABASE))
     mgt2.use_programs(programs(tmp_path / "3.4", "3.4.23", "etcdctl"))
     advice = f"mgt1 has newer data than this server: run the command there, with --snapshot {name}"
-    wait_until(lambda: advice in mgt2.collective("rescue", "-y").err, 20, "mgt2 to name the snapshot")
+    wait_until(lambda: advice in mgt2.collective("rescue", "-y").err, "mgt2 to name the snapshot")
     answer = mgt1.collective("rescue", "--snapshot")
     assert name in answer.out and "d " in answer.out.split(name)[1].split("old")[0], answer
 
@@ -90,7 +90,7 @@ def test_the_newest_data_are_named_and_newer_caches_are_saved(new_site, tmp_path
     assert answer.rc == 0 and all(f"The cache of {m.title} has later changes" in answer.out for m in members), answer
     assert f"collective restore --merge {saved_caches(mgt1)[0]}" in answer.err, answer
     mgt2.install("default")
-    wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", 60, "mgt2 to follow")
+    wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", "mgt2 to follow")
     (saved,) = saved_caches(mgt2)
     assert f"collective restore --merge {saved}" in notices(mgt2)[0]
     assert saved in mgt2.collective("show").err
@@ -125,8 +125,8 @@ def test_a_cache_that_is_older_than_the_rescued_data_is_not_saved(new_site):
     answer = mgt1.collective("rescue", "--snapshot", name, "-y", "--lost", "mgt2")
     assert answer.rc == 0, answer
     mgt2.power_on()
-    wait_until(lambda: mgt2.has_quorum() and "new" in mgt2.run("nodeattrib n1 info.note"), 60, "mgt2 to follow")
-    wait_until(lambda: not saved_caches(mgt2) and not notices(mgt2), 20, "mgt2 to drop its cache")
+    wait_until(lambda: mgt2.has_quorum() and "new" in mgt2.run("nodeattrib n1 info.note"), "mgt2 to follow")
+    wait_until(lambda: not saved_caches(mgt2) and not notices(mgt2), "mgt2 to drop its cache")
 
 
 @pytest.mark.takes(50)
@@ -158,7 +158,7 @@ def test_a_survivor_of_the_former_release(new_site, tmp_path):
         answer = mgt1.collective("rescue", stdin="\n")
         assert "mgt2 may have newer data" in answer.out and "dump --without-quorum" in answer.out, answer
         return True
-    wait_until(refused, 60, "mgt1 to doubt")
+    wait_until(refused, "mgt1 to doubt")
     assert "mgt2 may have newer data" in mgt1.collective("rescue", "-y").err
     answer = mgt2.collective("rescue", "-y")
     assert answer.rc == 0, answer

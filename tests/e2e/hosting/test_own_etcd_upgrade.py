@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.etcd import etcd_version
 from harness.etcdclient import b64
 from harness.hosting import BuiltIn
@@ -45,7 +46,8 @@ def install(server, program):
 def write(client, count):
     """On one connection, because the handshakes would take minutes."""
     address = client.urls[0].removeprefix("https://")
-    with contextlib.closing(http.client.HTTPSConnection(address, context=client.context, timeout=30)) as connection:
+    connection = http.client.HTTPSConnection(address, context=client.context, timeout=EVENTUALLY)
+    with contextlib.closing(connection):
         for _ in range(count):
             connection.request("POST", "/v3/kv/put", json.dumps({"key": b64("/filler")}))
             assert b"revision" in connection.getresponse().read()
@@ -63,7 +65,7 @@ def upgrade_to_3_6(site, servers, program):
     for server in servers:
         version = install(server, program)
     for server in servers:
-        runs(server, version, 180)
+        runs(server, version)
     site.wait_voters(3)
     for server in servers:
         assert stored_members(server) == {(f"https://{one.host.ip}:13003", False) for one in servers}
@@ -91,7 +93,7 @@ def test_3_6_follows_an_early_3_5_only_by_way_of_a_late_one(new_site, latest):
 
     # The founder comes first, so its start corrects nothing on the others.
     for server in (mgt1, mgt2):
-        runs(server, install(server, latest), 120)
+        runs(server, install(server, latest))
     assert (PRIVATE, False) in stored_members(mgt2)
     install(mgt2, newer)
     shows(mgt1, "mgt2: etcd 3.6", REMEDY)
@@ -101,10 +103,10 @@ def test_3_6_follows_an_early_3_5_only_by_way_of_a_late_one(new_site, latest):
     mgt3.power_off()
     install(mgt3, newer)
     mgt3.power_on()
-    shows(mgt1, "mgt3: etcd 3.6", "would read outdated members", deadline=120)
+    shows(mgt1, "mgt3: etcd 3.6", "would read outdated members")
     assert not mgt3.etcd.running
-    runs(mgt3, install(mgt3, latest), 120)
-    wait_until(lambda: (PRIVATE, False) not in stored_members(mgt3), 60, "the founder's address in the file", every=2)
+    runs(mgt3, install(mgt3, latest))
+    wait_until(lambda: (PRIVATE, False) not in stored_members(mgt3), "the founder's address in the file", every=2)
     upgrade_to_3_6(site, servers, newer)
 
 
@@ -129,7 +131,7 @@ def test_a_site_comes_from_3_4(new_site, latest):
     site = new_site(network=Namespaces(), confluent=None)
     servers = site.grown(3)
     for server in servers:
-        runs(server, install(server, latest), 120)
+        runs(server, install(server, latest))
     upgrade_to_3_6(site, servers, etcd_3_6(site, latest))
 
 
@@ -156,6 +158,6 @@ def test_a_founder_that_has_returned_to_loopback_leaves_it(new_site):
     def corrected():
         listed = mgt2.client().call("/v3/cluster/member/list", {})["members"]
         return "127.0.0.1" not in json.dumps(listed) and mgt1.host.ip in mgt1.etcd.config["listen-peer-urls"]
-    wait_until(corrected, 120, "the founder to have its address again", every=0.5)
+    wait_until(corrected, "the founder to have its address again", every=0.5)
     site.wait_voters(3)
     assert mgt1.etcd.status()["header"]["member_id"] == founder

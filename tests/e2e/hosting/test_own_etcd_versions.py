@@ -8,6 +8,7 @@ import socket
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.etcd import etcd_binary, etcd_version
 from harness.hosting import BuiltIn, Migrating
 from harness.relabelled import archived, relabelled, runs, shows, wrapped
@@ -60,14 +61,14 @@ def test_a_replaced_program_does_not_start_on_data_that_are_two_versions_behind(
     # the supervisor alone, then a boot
     mgt1.term()
     former.signal(signal.SIGKILL)
-    wait_until(lambda: reason in mgt1.etcd.log[0].text, 20, "the supervisor to refuse the program")
+    wait_until(lambda: reason in mgt1.etcd.log[0].text, "the supervisor to refuse the program")
     mgt1.power_off()
     mgt1.power_on()
     shows(mgt1, reason)
     assert f"etcd {version} is running" not in mgt1.etcd.log[0].text
 
     runs(mgt1, install(site, mgt1, "3.5"))
-    wait_until(mgt1.has_quorum, 30, "quorum")
+    wait_until(mgt1.has_quorum, "quorum")
     assert mgt1.run("nodelist") == "n1\n" and not archived(mgt1)
 
 
@@ -95,7 +96,7 @@ def test_one_of_three_voters_is_not_restarted_two_versions_ahead(new_site):
     version = install(site, mgt3, "3.6")
     shows(mgt1, f"mgt3: etcd {version} is too new for the data")
     mgt3.etcd.process.signal(signal.SIGKILL)
-    wait_until(lambda: "too new for the data" in mgt3.etcd.log[0].text, 20, "the supervisor to refuse the program")
+    wait_until(lambda: "too new for the data" in mgt3.etcd.log[0].text, "the supervisor to refuse the program")
     shows(mgt2, f"mgt3: etcd {version} is too new for the data")
     assert f"etcd {version} is running" not in mgt3.etcd.log[0].text
     mgt1.run("nodedefine n1")
@@ -112,7 +113,7 @@ def test_upgrades_in_quick_succession_wait_for_the_log_and_do_not_go_back(new_si
         runs(mgt1, install(site, mgt1, minor))
     version = install(site, mgt1, "3.7")
     assert not os.listdir(mgt1.etcd_path("data", "member", "snap"))[1:], "etcd has made no snapshot yet"
-    runs(mgt1, version, 300)
+    runs(mgt1, version, 2 * EVENTUALLY)
     assert "replacing them with a snapshot" in mgt1.text
     assert [name for name in os.listdir(mgt1.etcd_path("data", "member", "snap")) if name.endswith(".snap")]
     assert mgt1.run("nodelist") == "n1\n"
@@ -137,11 +138,11 @@ def test_a_rescue_does_not_restore_for_a_program_that_is_two_versions_ahead(new_
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 1 and f"etcd {version} is too new for the data" in answer.err, answer
     mgt2.install("default")
-    wait_until(lambda: mgt2.etcd.log[0].text.count(" is running (process") > starts, 30, "the former etcd")
-    wait_until(lambda: "too new" not in mgt2.collective("show").err, 30, "the error to go, also without quorum")
+    wait_until(lambda: mgt2.etcd.log[0].text.count(" is running (process") > starts, "the former etcd")
+    wait_until(lambda: "too new" not in mgt2.collective("show").err, "the error to go, also without quorum")
     answer = mgt2.collective("rescue", "-y", "--lost", "mgt1")
     assert answer.rc == 0, answer
-    wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", 30, "the rescued data")
+    wait_until(lambda: mgt2.has_quorum() and mgt2.run("nodelist") == "n1\n", "the rescued data")
 
 
 @pytest.mark.takes(25)
@@ -165,7 +166,7 @@ def test_a_rescue_with_3_6_asks_for_etcdutl_first(new_site):
         assert answer.rc == 1 and f"{version} can only be restored with etcdutl" in answer.err, answer
         assert not answer.out, answer
         return True
-    wait_until(refused, 20, "the supervisor to find the new etcd")
+    wait_until(refused, "the supervisor to find the new etcd")
 
 
 @pytest.mark.takes(15)
@@ -180,7 +181,7 @@ def test_failed_attempts_are_paused_and_reported_and_push_out_no_data(new_site):
         mkdir -p {mgt2.etcd_path("data", "member", "wal", "0.wal")}; echo 'panic: unknown entry'; exit 2; }}"""))
     assert mgt2.start().join(mgt1, token).rc == 0
     shows(mgt1, "mgt2: its etcd failed to join 2 times and is paused for 15 s", "unknown entry")
-    wait_until(lambda: len(archived(mgt2)) == 5, 20, "the data of both attempts")
+    wait_until(lambda: len(archived(mgt2)) == 5, "the data of both attempts")
     assert archived(mgt2)[:3] == real and mgt1.text.count("adding etcd on mgt2") == 2
     mgt2.install("default")
     mgt2.restart()

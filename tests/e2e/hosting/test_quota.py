@@ -5,6 +5,7 @@ import threading
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.etcd import SMALL
 from harness.etcdclient import b64
 from harness.findings import findings, wait_no_finding
@@ -46,7 +47,7 @@ class Loop(threading.Thread):
                 return
 
     def reach(self, written: int) -> None:
-        wait_until(lambda: self.written >= written, 120, f"{written} bytes to be written")
+        wait_until(lambda: self.written >= written, f"{written} bytes to be written")
 
     def end(self) -> None:
         self.ended.set()
@@ -84,7 +85,7 @@ def test_f101_a_full_database_has_room_for_failovers_joins_and_deletions(new_sit
     nodes = fleet(site, members, count=100)
     mgt1.run("nodegroupdefine old nodes=n1-n3")
     empty = [f"n{number}" for number in range(100, 0, -1)]
-    wait_until(lambda: RESERVED in fill(mgt2, empty) and findings(mgt1, "etcd_quota"), 90, "etcd to be full", every=1)
+    wait_until(lambda: RESERVED in fill(mgt2, empty) and findings(mgt1, "etcd_quota"), "etcd to be full", every=1)
     assert RESERVED in write(mgt1, "n1")
     mgt3.kill()
     nodes.left_by(mgt3)
@@ -94,7 +95,7 @@ def test_f101_a_full_database_has_room_for_failovers_joins_and_deletions(new_sit
     mgt2.run("nodeattrib n1-n15 -c info.note")
     mgt2.run("noderemove n16-n30")
     assert not site.etcd.alarms()
-    wait_until(lambda: not write(mgt2, "n100"), 90, "writes to work again", every=0.5)
+    wait_until(lambda: not write(mgt2, "n100"), "writes to work again", every=0.5)
     wait_no_finding(mgt1, "etcd_quota")
 
 
@@ -114,15 +115,16 @@ def test_f102_the_alarm_ends_by_itself_though_nobody_has_a_lease(new_site, etcd_
     for member in members:
         member.start()
     site.settled(members)
-    wait_until(lambda: members[0].run("nodedefine n1"), 60, "a write to work")
-    site.wait_voters(*{1: (1, 0), 2: (1, 1), 3: (3, 0)}[size], deadline=400)
+    wait_until(lambda: members[0].run("nodedefine n1"), "a write to work")
+    site.wait_voters(*{1: (1, 0), 2: (1, 1), 3: (3, 0)}[size], deadline=2 * EVENTUALLY)
     revision = site.etcd.revision()
 
     def has_space(member) -> bool:
         status = member.etcd.status()
         return int(status["header"]["revision"]) >= revision and int(status["dbSize"]) < QUOTA * 0.9
-    wait_until(lambda: all(map(has_space, members)), 400, "all to have caught up, and to have space")
-    wait_until(lambda: not site.etcd.alarms(), 60, "the alarm to end")
+    wait_until(lambda: all(map(has_space, members)),
+               "all to have caught up, and to have space", deadline=2 * EVENTUALLY)
+    wait_until(lambda: not site.etcd.alarms(), "the alarm to end")
 
 
 @pytest.mark.takes(20)

@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.etcdclient import b64
 from harness.findings import wait_finding
 from harness.firewall import firewall
@@ -56,7 +57,7 @@ def make_raft_leader(server, voters):
             target = {"targetID": etcd_id(server)}
             leader.client().call_at(leader.etcd.url, "/v3/maintenance/transfer-leadership", target, 10)
         return leader is server
-    wait_until(leads, 30, f"the etcd of {server.title} to lead")
+    wait_until(leads, f"the etcd of {server.title} to lead")
 
 
 def copy_disks_in_turn(site, servers, images, elections=0):
@@ -66,15 +67,15 @@ def copy_disks_in_turn(site, servers, images, elections=0):
         for number in range(elections if server is servers[-1] else 0):
             make_raft_leader(voters[number % 3], voters)
         for number in range(10):
-            wait_until(lambda s=server, n=number: s.run(f"nodedefine {s.title}n{n}"), 30, "a write")
+            wait_until(lambda s=server, n=number: s.run(f"nodedefine {s.title}n{n}"), "a write")
         copy_disk(site, server, images)
 
 
 def go_on(server):
     """The restored voters commit more entries than the newest copy has."""
-    wait_until(server.is_active, 60, f"{server.title} to be active")
+    wait_until(server.is_active, f"{server.title} to be active")
     for number in range(60):
-        wait_until(lambda n=number: server.run(f"nodeattrib {server.title}n0 info.note={n}"), 30, "a write")
+        wait_until(lambda n=number: server.run(f"nodeattrib {server.title}n0 info.note={n}"), "a write")
 
 
 def follow_status(site):
@@ -93,7 +94,7 @@ def follow_status(site):
         site.run("nodeattrib everything info.note=written")
         assert len({json.dumps(stored_nodes(site, etcd)) for etcd in site.cluster.members if etcd.running}) == 1
         return site.wait_voters(3, deadline=1)
-    wait_until(all_ok, 90, "all members to be OK", every=0.5)
+    wait_until(all_ok, "all members to be OK", every=0.5)
 
 
 def stored_nodes(site, etcd):
@@ -138,7 +139,7 @@ def test_two_voters_are_restored_while_the_third_is_suspended(new_site, tmp_path
     go_on(mgt1)
     for process in processes:
         process.signal(signal.SIGCONT)
-    wait_until(lambda: mgt3.raw_show()["state"] == "held" or archives(mgt3), 60, "mgt3 to notice")
+    wait_until(lambda: mgt3.raw_show()["state"] == "held" or archives(mgt3), "mgt3 to notice")
     follow_status(site)
 
 
@@ -154,7 +155,7 @@ def test_three_voters_and_a_service_node_are_restored(new_site, tmp_path, ages, 
     for number in starts:
         members[int(number) - 1].power_on()
         if sum(member.running for member in members[:3]) == 2:
-            wait_until(lambda: any(m.running and m.is_active() for m in members), 60, "a member to be active")
+            wait_until(lambda: any(m.running and m.is_active() for m in members), "a member to be active")
     follow_status(site)
 
 
@@ -179,11 +180,11 @@ def test_a_voter_that_hangs_is_restarted_and_then_replaced(new_site, hangs):
     mgt1, _, mgt3 = site.grown(3)
     mgt1.run("nodedefine n1")
     for _ in range(hangs):
-        wait_until(lambda: mgt3.etcd.running, 30, "a process", every=0.01)
+        wait_until(lambda: mgt3.etcd.running, "a process", every=0.01)
         hung = mgt3.etcd.process
         hung.signal(signal.SIGSTOP)
         assert wait_finding(mgt1, "etcd")["remedy"].startswith("On mgt3: systemctl restart collectived-etcd")
-        wait_until(lambda p=hung: not p.running, 120, "the process to be ended", every=0.01)
+        wait_until(lambda p=hung: not p.running, "the process to be ended", every=0.01)
     follow_status(site)
     assert len(archives(mgt3)) == hangs - 1
 
@@ -198,7 +199,7 @@ def test_a_voter_that_starts_behind_a_firewall_keeps_its_data(new_site):
     mgt3.power_off()
     firewall(mgt3, "input", "tcp dport 13003 drop; tcp sport 13003 drop")
     mgt3.power_on(wait=False)
-    wait_finding(mgt1, "etcd_port", "mgt3", 60)
+    wait_finding(mgt1, "etcd_port", "mgt3", deadline=EVENTUALLY)
     holds_for(lambda: "makes no progress" not in mgt3.text, 70, "etcd is left alone", every=1)
     firewall(mgt3, "input", "")
     follow_status(site)

@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.wait import wait_until
 
 CONFIG = """[ca]
@@ -51,7 +52,7 @@ def issue(agent, folder, start, end):
 
 
 def run(argv):
-    done = subprocess.run(argv, capture_output=True, text=True, timeout=20, check=False)
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=EVENTUALLY, check=False)
     assert done.returncode == 0, done.stderr
 
 
@@ -63,15 +64,14 @@ def test_a_certificate_is_renewed_at_two_thirds_of_its_life_and_not_before(world
     with open(mgt1.path("srvcert.pem"), encoding="ascii") as f:
         young = f.read()
     mgt1.start()
-    wait_until(lambda: "certificate" in mgt1.raw_show(True), 10, "the facts of the certificate")
+    wait_until(lambda: "certificate" in mgt1.raw_show(True), "the facts of the certificate")
     with open(mgt1.path("srvcert.pem"), encoding="ascii") as f:
         assert f.read() == young, "half of its life is left"
 
     mgt1.term()
     issue(mgt1, str(tmp_path / "old"), now - 70 * day, now + 30 * day)
     mgt1.start()
-    wait_until(lambda: mgt1.raw_show(True)["certificate"]["not_after"] > now + 300 * day, 10,
-               "a new certificate")
+    wait_until(lambda: mgt1.raw_show(True)["certificate"]["not_after"] > now + 300 * day, "a new certificate")
     assert "two thirds" in mgt1.text
     token = mgt1.invite("mgt2")
     assert world.agent("mgt2").join(mgt1, token).rc == 0, "joiners are served with the new one"
@@ -84,7 +84,7 @@ def test_a_certificate_that_is_not_the_collectives_is_replaced(world):
     run(["openssl", "req", "-x509", "-key", mgt1.path("privkey.pem"), "-days", "30",
          "-subj", "/CN=mgt1", "-out", mgt1.path("srvcert.pem")])
     mgt1.start()
-    wait_until(lambda: "not issued by the collective's CA" in mgt1.text, 10, "the reason in the log")
+    wait_until(lambda: "not issued by the collective's CA" in mgt1.text, "the reason in the log")
     assert mgt1.raw_show(True)["certificate"]["not_after"] > time.time() + 300 * 86400
 
 
@@ -99,4 +99,4 @@ def test_gencert_in_a_collective_keeps_the_key_that_the_registry_knows(world):
         assert f.read() == key
     assert mgt1.raw_show(True)["certificate"]["serial"] != serial
     mgt1.restart()
-    wait_until(mgt1.is_active, 10, "it to be active with its new certificate")
+    wait_until(mgt1.is_active, "it to be active with its new certificate")

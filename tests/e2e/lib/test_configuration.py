@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT
 from harness.certs import Authority
 from harness.hosting import External
@@ -14,7 +15,7 @@ from harness.wait import holds_for, wait_until
 
 def check(path):
     return subprocess.run([AGENT, "-c", str(path), "-t"], capture_output=True, text=True,
-                          timeout=10, check=False)
+                          timeout=EVENTUALLY, check=False)
 
 
 def test_a_good_file_passes_the_check(world):
@@ -65,8 +66,7 @@ def test_a_password_file_that_others_can_read_is_refused(world):
 
 
 def test_help_lists_every_option():
-    done = subprocess.run([AGENT, "--help-config"], capture_output=True, text=True, timeout=10,
-                          check=False)
+    done = subprocess.run([AGENT, "--help-config"], capture_output=True, text=True, timeout=EVENTUALLY, check=False)
     assert done.returncode == 0
     for option in ("endpoints", "prefix", "password_file", "ttl", "hold_down", "read_group",
                    "config_dir", "level"):
@@ -80,8 +80,8 @@ def test_sighup_reloads_what_can_be_reloaded_and_says_what_can_not(world):
     mgt1.config["member"]["port"] = mgt1.port + 1
     mgt1.write_config()
     mgt1.process.signal(1)
-    mgt1.process.wait_for_line("log.level", 5)
-    mgt1.process.wait_for_line("member.port", 5)
+    mgt1.process.wait_for_line("log.level")
+    mgt1.process.wait_for_line("member.port")
     assert "restart" in mgt1.text
     assert mgt1.is_active(), "it went on working"
 
@@ -94,7 +94,7 @@ def test_the_log_level_of_one_module_changes_while_it_runs(world):
     assert mgt1.collective("log", "etcd", "loud").rc == 1
     answer = mgt1.collective("log", "etcd", "debug")
     assert (answer.rc, answer.out) == (0, "Log level of etcd is debug\n"), answer
-    mgt1.process.wait_for_line("debug: etcd: lease keepalive at http", 5)
+    mgt1.process.wait_for_line("debug: etcd: lease keepalive at http")
     assert mgt1.collective("log", "info").rc == 0
 
 
@@ -103,7 +103,7 @@ def test_sighup_with_a_bad_file_changes_nothing(world):
     with open(mgt1.config_file, "a", encoding="ascii") as f:
         f.write("nonsense = 1;\n")
     mgt1.process.signal(1)
-    mgt1.process.wait_for_line("nonsense", 5)
+    mgt1.process.wait_for_line("nonsense")
     assert mgt1.is_active()
 
 
@@ -178,8 +178,7 @@ def test_a_client_certificate_with_a_common_name_is_told_with_its_remedy(new_sit
 
 def test_version_and_help_are_there():
     for option in ("--help", "--version"):
-        done = subprocess.run([AGENT, option], capture_output=True, text=True, timeout=10,
-                              check=False)
+        done = subprocess.run([AGENT, option], capture_output=True, text=True, timeout=EVENTUALLY, check=False)
         assert done.returncode == 0 and done.stdout, option
 
 
@@ -187,8 +186,8 @@ def test_version_and_help_are_there():
 def test_the_log_tells_each_change_of_state_once_with_its_reason(world):
     mgt1, mgt2 = world.collective(2)
     mgt1.kill()
-    wait_until(lambda: world.acting_leaders([mgt2]), 12, "mgt2 to lead")
-    mgt2.process.wait_for_line("-> leader", 5)
+    wait_until(lambda: world.acting_leaders([mgt2]), "mgt2 to lead")
+    mgt2.process.wait_for_line("-> leader")
     lines = [line for line in mgt2.text.splitlines() if "leader:" in line and "->" in line]
     assert any("-> leader" in line and "(" in line for line in lines), mgt2.text
     assert len(lines) == len(set(lines))

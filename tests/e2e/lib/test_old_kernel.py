@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT, config_text
 from harness.guard import LIST, Group, Guard, boottime
 from harness.process import Process
@@ -42,13 +43,13 @@ def test_etcd_and_hooks_are_started_and_their_end_is_noticed(new_site, old_kerne
         f.write("#!/bin/sh\necho descriptors $(ls /proc/self/fd)\nexit 3\n")
     mgt1.run("nodedefine n1 collective.manager=mgt1")
     # The fourth descriptor is that of ls for the folder.
-    wait_until(lambda: "(exited with status 3), said descriptors 0 1 2 3\n" in mgt1.collective("show", "-v").out, 60,
+    wait_until(lambda: "(exited with status 3), said descriptors 0 1 2 3\n" in mgt1.collective("show", "-v").out,
                "the hook to have ended")
 
     first = mgt1.etcd.process.pid
     assert is_filtered(first)
     os.kill(first, signal.SIGKILL)
-    wait_until(lambda: mgt1.etcd.running and mgt1.etcd.process.pid != first and mgt1.has_quorum(), 60,
+    wait_until(lambda: mgt1.etcd.running and mgt1.etcd.process.pid != first and mgt1.has_quorum(),
                "etcd to be started again")
 
 
@@ -63,10 +64,10 @@ def test_the_guard_ends_a_program_and_takes_its_zombie_for_gone(tmp_path):
     try:
         assert is_filtered(guard.process.pid)
         assert guard.arm(boottime() + 1)[0] == 0
-        guard.process.wait_for_line("because this member's lease was not renewed in time", 30)
-        wait_until(lambda: guard.deadline() == 0, 30, "the guard to have finished")
+        guard.process.wait_for_line("because this member's lease was not renewed in time")
+        wait_until(lambda: guard.deadline() == 0, "the guard to have finished")
         assert guard.arm(boottime() + 1)[0] == -errno.ENOENT
-        assert program.popen.wait(30) == -signal.SIGKILL
+        assert program.popen.wait(EVENTUALLY) == -signal.SIGKILL
     finally:
         program.kill()
         guard.process.kill()

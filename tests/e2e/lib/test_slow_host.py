@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.reader import as_reader
 from harness.required import missing
 from harness.wait import holds_for, wait_until
@@ -52,14 +53,14 @@ def slow_host(world):
 def start_on(host, member):
     member.env.update(host.env)
     member.restart()
-    wait_until(member.is_active, 15, f"{member.title} to be back")
+    wait_until(member.is_active, f"{member.title} to be back")
 
 
 def reload(member, said):
     since = len(member.process.lines)
     member.write_config()
     member.process.signal(1)
-    member.process.wait_for_line(said, 10, since)
+    member.process.wait_for_line(said, since=since)
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -81,7 +82,7 @@ def test_a_start_does_not_wait_for_the_name_service(world, host):
     mgt1.config["api"] = {"read_group": "nogroup"}
     host.hang(host.names)
     start_on(host, mgt1)
-    mgt1.process.wait_for_line("the name service has not answered yet", 5)
+    mgt1.process.wait_for_line("the name service has not answered yet")
     since = len(mgt1.process.lines)
     assert mgt1.term() == 0, "it does not wait at its end either"
     assert "name service" not in "\n".join(t for _, t in mgt1.process.lines[since:])
@@ -98,7 +99,7 @@ def test_a_reader_needs_no_name_service(world, host):
     host.hang(host.names)
 
     def ask():
-        with Session(mgt1.socket, 30) as session:
+        with Session(mgt1.socket, EVENTUALLY) as session:
             return [session.ask("retrieve", "/nodes/"), session.ask("delete", "/nodes/n1")]
     listed, refused = as_reader(ask)
     assert listed == [{"item": {"href": "n1/"}}] and "name service" in refused[0]["error"]
@@ -110,8 +111,8 @@ def test_a_group_that_is_not_there_is_told_and_keeps_nobody_from_starting(world)
     mgt1.config["api"] = {"read_group": "nosuchgroup"}
     mgt1.restart()
     mgt1.process.wait_for_line(
-        "group 'nosuchgroup' does not exist on this system (groupadd nosuchgroup)", 5)
-    wait_until(mgt1.is_active, 15, "it to be active")
+        "group 'nosuchgroup' does not exist on this system (groupadd nosuchgroup)")
+    wait_until(mgt1.is_active, "it to be active")
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -124,7 +125,7 @@ def test_a_disk_that_hangs_does_not_stop_the_loop(world, host):
     holds_for(mgt1.is_active, 2 * mgt1.ttl, "it is active, and answers")
     assert invite.poll() is None, "an invitation is given out when it is on the disk"
     os.unlink(host.disk)
-    assert invite.wait(10) == 0
+    assert invite.wait(EVENTUALLY) == 0
     world.tokens.append(invite.communicate()[0].strip())
 
 
@@ -134,21 +135,20 @@ def test_an_agent_that_is_told_to_end_while_it_adopts_ends(world, host):
     start_on(host, mgt1)
     host.hang(host.disk)
     invite = mgt1.spawn("invite", "mgt9")
-    wait_until(lambda: "mgt9" in mgt1.collective("invite", "--list").out, 10,
-               "a write to be under way")
+    wait_until(lambda: "mgt9" in mgt1.collective("invite", "--list").out, "a write to be under way")
     world.cluster.members[0].replace()
-    wait_until(lambda: not mgt1.raw_show()["quorum"], 15, "the other cluster to be noticed")
+    wait_until(lambda: not mgt1.raw_show()["quorum"], "the other cluster to be noticed")
     adopt = mgt1.session()
     adopt.send({"collective": {"operation": "adopt"}})
     mgt1.raw_show()
     mgt1.process.expected_exit = True
     mgt1.process.signal(15)
-    mgt1.process.wait_for_line("stopping", 5)
+    mgt1.process.wait_for_line("stopping")
     os.unlink(host.disk)
     assert "stopping" in adopt.receive()["collective"]["error"]
     assert mgt1.process.ended(10) == 0
     adopt.close()
-    world.tokens.append(invite.communicate(timeout=10)[0].strip() or "none was given out")
+    world.tokens.append(invite.communicate(timeout=EVENTUALLY)[0].strip() or "none was given out")
 
 
 def test_nothing_on_the_loop_asks_for_names_or_waits_for_a_disk(world, host):

@@ -7,9 +7,8 @@ import subprocess
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.confluents import StandIns
-from harness.following import DEADLINE
 from harness.hosting import External
 from harness.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13, SUITE_128, SUITE_256
 from harness.wait import wait_until
@@ -36,7 +35,7 @@ def accepted(agent, *options, address="127.0.0.1"):
         offer = ("-tls1_3", "-ciphersuites") if cipher.startswith("TLS") else ("-tls1_2", "-cipher")
         done = subprocess.run(["env", "OPENSSL_CONF=/dev/null", "openssl", "s_client", "-connect",
                                f"{address}:{agent.port}", *offer, cipher, *options],
-                              stdin=subprocess.DEVNULL, capture_output=True, timeout=DEADLINE, check=False)
+                              stdin=subprocess.DEVNULL, capture_output=True, timeout=EVENTUALLY, check=False)
         found.update(re.findall(r"Cipher is ([\w-]+)", done.stdout.decode("latin-1")))
     return found
 
@@ -78,7 +77,7 @@ def test_remote_commands_obey_the_cipher_list(new_site, each_etcd, policy):
     for text in ("[security]\ncipher_list = AES265\n", f"\ufeff[security]\ncipher_list = {AES_256}\n"):
         settings.write_text(text, "utf-8")
         assert not accepted(server.agent), text
-    server.process("bridge").wait_for_line("invalid cipher_list 'AES265'", DEADLINE)
+    server.process("bridge").wait_for_line("invalid cipher_list 'AES265'")
 
 
 def test_the_suite_of_a_former_release_is_accepted_until_its_upgrade(new_site, policy):
@@ -90,21 +89,21 @@ def test_the_suite_of_a_former_release_is_accepted_until_its_upgrade(new_site, p
     world.settled([new, old])
     assert reach_each_other(new, old)
     released.use_released(old, False).restart()
-    wait_until(lambda: accepted(new, *MEMBER) == {SUITE_256}, DEADLINE, "the exception to end")
+    wait_until(lambda: accepted(new, *MEMBER) == {SUITE_256}, "the exception to end")
 
 
 def test_the_built_in_etcd_works_under_a_strict_policy(new_site, policy):
     policy(ONLY_256 + ONLY_TLS13)
     first, second = new_site(confluent=None).grown(2)
     second.run("nodedefine n1")
-    wait_until(lambda: first.run("nodelist") == "n1\n", DEADLINE, "the node to be known")
+    wait_until(lambda: first.run("nodelist") == "n1\n", "the node to be known")
 
 
 def test_an_external_etcd_is_offered_only_what_the_policy_allows(new_site, policy):
     policy(ONLY_256 + ONLY_TLS13)
     agent = new_site(etcd=External(), confluent=None).agent("mgt1", start=False, name="mgt1")
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        listener.settimeout(DEADLINE)
+        listener.settimeout(EVENTUALLY)
         agent.config["etcd"]["endpoints"] = [f"https://127.0.0.1:{listener.getsockname()[1]}"]
         with agent.start().session() as session:
             session.send({"collective": {"operation": "invite", "name": "mgt2"}})

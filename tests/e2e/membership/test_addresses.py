@@ -34,7 +34,7 @@ def use_privacy_extensions(server, device):
     on(server, "ip", "-6", "address", "flush", "dev", device, "scope", "global")
     on(server, "sh", "-c", f"cd /proc/sys/net/ipv6/conf/{device} && echo 2 > use_tempaddr && echo 0 > accept_dad")
     on(server, "ip", "address", "add", f"fd77::{server.host.number}/64", "dev", device, "mngtmpaddr")
-    wait_until(lambda: on(server, "ip", "address", "show", "temporary", "-tentative"), 10, "a temporary address")
+    wait_until(lambda: on(server, "ip", "address", "show", "temporary", "-tentative"), "a temporary address")
 
 
 def pair(site):
@@ -84,7 +84,7 @@ def test_a_server_with_a_name_in_member_address_migrates_to_the_built_in_etcd(ne
     mgt1.config["etcd"].update(client_port=free_port(), peer_port=free_port())
     mgt1.start().invite("mgt2")
     site.hosting.configure(mgt1, None)
-    wait_until(mgt1.restart().is_active, 60, "mgt1 to be active")
+    wait_until(mgt1.restart().is_active, "mgt1 to be active")
     answer = mgt1.collective("migrate", "builtin")
     assert answer.rc == 0 and listens_at(mgt1) == "127.0.0.1", answer
 
@@ -101,7 +101,7 @@ def test_a_name_with_two_families_leads_to_the_one_that_works(new_site, four, us
     join(site, mgt1.start(), mgt2.start(), "mgt1")
     assert [listens_at(server) for server in servers] == [used + "1", used + "2"]
     for server in servers:
-        wait_until(lambda s=server: listens_at(s) in site.etcd.get(site.key(f"active/{s.title}")).value, 40,
+        wait_until(lambda s=server: listens_at(s) in site.etcd.get(site.key(f"active/{s.title}")).value,
                    "the agent to be announced in the same network")
 
 
@@ -113,7 +113,7 @@ def move(site, server, address):
     server.config["member"]["address"] = address
     server.restart()
     wait_until(lambda: any(address in url for m in site.etcd.call("/v3/cluster/member/list", {})["members"]
-                           for url in m.get("clientURLs", ())), 60, f"etcd to listen at {address}")
+                           for url in m.get("clientURLs", ())), f"etcd to listen at {address}")
 
 
 @pytest.mark.takes(30)
@@ -136,7 +136,7 @@ def test_etcd_moves_to_the_network_that_a_further_server_has(new_site):
     servers = mgt1, mgt2 = pair(site)
     add_network(servers, "fd77::{}/64")
     join(site, mgt1.start(), mgt2.start(), "[fd77::1]")
-    wait_until(lambda: etcd_addresses(mgt2) == ["fd77::1", "fd77::2"], 30, "status to show etcd's addresses")
+    wait_until(lambda: etcd_addresses(mgt2) == ["fd77::1", "fd77::2"], "status to show etcd's addresses")
     assert "fd77::1" in mgt2.collective("status").out
     mgt3, token = site.agent("mgt3"), mgt1.invite("mgt3")
     error = error_of(mgt3, mgt1.server, token)
@@ -147,7 +147,7 @@ def test_etcd_moves_to_the_network_that_a_further_server_has(new_site):
     assert "newer bundle" not in mgt1.log[-1].text + mgt2.log[-1].text, "nobody has had to search for etcd"
     assert mgt3.join(mgt1, token).rc == 0
     site.wait_voters(3)
-    wait_until(lambda: etcd_addresses(mgt3) == [f"10.77.0.{n}" for n in (1, 2, 3)], 30, "the new addresses")
+    wait_until(lambda: etcd_addresses(mgt3) == [f"10.77.0.{n}" for n in (1, 2, 3)], "the new addresses")
 
 
 @pytest.mark.parametrize("own, passing, options", [
@@ -214,7 +214,7 @@ def test_a_member_whose_bundle_was_removed_survives_a_change_of_its_address(new_
     servers = _, mgt2 = site.grown(2)
     os.remove(mgt2.path("cfg/collective"))
     site.wire.readdress(mgt2.host)
-    wait_until(lambda: mgt2.host.ip in str(site.etcd.list(site.key("active/"))), 60, "the new address to be announced")
+    wait_until(lambda: mgt2.host.ip in str(site.etcd.list(site.key("active/"))), "the new address to be announced")
     site.settled(servers)
 
 
@@ -339,12 +339,12 @@ def test_a_single_server_whose_disk_is_not_mounted_says_so(new_site):
     for command in (lambda: mgt1.on_nodes("nodedefine", "n2"), lambda: mgt1.collective("invite", "mgt2"),
                     lambda: mgt1.collective("show", "--check")):
         wait_until(lambda c=command: f"{mgt1.etcd_folder}/data is empty or missing. If its disk is not mounted" in
-                   repr(c()), 40, "the remedy")
+                   repr(c()), "the remedy")
     mgt1.power_off()
     shutil.rmtree(mgt1.etcd_folder)
     os.rename(mgt1.etcd_folder + ".disk", mgt1.etcd_folder)
     mgt1.power_on()
-    wait_until(lambda: mgt1.run("nodedefine n2") and mgt1.run("nodelist") == "n1\nn2\n", 60, "the nodes to be back")
+    wait_until(lambda: mgt1.run("nodedefine n2") and mgt1.run("nodelist") == "n1\nn2\n", "the nodes to be back")
 
 
 def test_a_join_says_what_it_waits_for(world):

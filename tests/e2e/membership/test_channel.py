@@ -53,7 +53,7 @@ def test_connections_are_shared_and_shown(members):
 def test_requests_need_no_etcd(members, world):
     def answers(member, node):
         # the programs are started anew when their member loses its quorum
-        wait_until(lambda: power(member, node) == "on", 20, f"{member.title} to reach {node}")
+        wait_until(lambda: power(member, node) == "on", f"{member.title} to reach {node}")
 
     for member in members:
         member.network("refuse")
@@ -77,11 +77,12 @@ def test_a_stopped_member_is_an_error_until_it_goes_on(members):
     assert power(members[0], "n3") == "on"
     members[1].cont()
     # its program may be started anew first, because its lease has expired meanwhile
-    wait_until(lambda: power(members[0], "n2") == "on", 20, "mgt2 to answer again")
+    wait_until(lambda: power(members[0], "n2") == "on", "mgt2 to answer again")
     # to those that it was connected to before it needs new connections, but not to be asked twice
     assert power(members[1], "n1") == "on"
     members[1].stop()
-    wait_until(lambda: connections(members[0])["accepted"] == 0, 15, "mgt1 to notice that mgt2 hangs")
+    # The channel has to notice it, before the lease ends.
+    wait_until(lambda: connections(members[0])["accepted"] == 0, "mgt1 to notice that mgt2 hangs", deadline=15)
     members[1].cont()
     assert power(members[1], "n1") == "on"
 
@@ -94,14 +95,14 @@ def test_a_deleted_member_is_cut_off(members, world):
         session.send({"operation": "start", "path": "/nodes/n1/console/session", "parameters": {}})
         assert session.receive() == {"started": 1}
         members[2].network("refuse")
-        wait_until(lambda: "mgt3" in members[0].raw_show()["offline"], 20, "mgt3 to be offline")
+        wait_until(lambda: "mgt3" in members[0].raw_show()["offline"], "mgt3 to be offline")
         assert members[0].collective("delete", "mgt3").rc == 0
         with pytest.raises(Closed):
             while True:
                 session.receive()
     assert "mgt1 does not recognize this server as a member: it was deleted" in power(members[2], "n1")
     assert "its key does not belong to any member" in connections(members[0])["error"]
-    members[0].process.wait_for_line("refused a connection from 127.0.0.1:", 5)
+    members[0].process.wait_for_line("refused a connection from 127.0.0.1:")
     world.settled(members[:2])
 
 

@@ -41,7 +41,7 @@ def copy_of(site, original, title):
 
 def delete(server, member):
     member.term()
-    wait_until(lambda: server.collective("delete", member.title).rc == 0, 60, "the deletion", every=0.3)
+    wait_until(lambda: server.collective("delete", member.title).rc == 0, "the deletion", every=0.3)
 
 
 def test_servers_from_one_image_that_join_at_once_get_keys_of_their_own(world):
@@ -115,7 +115,7 @@ def test_members_of_release_0_2_that_share_a_key_are_reported_and_can_be_separat
     answer = mgt2.start().join(mgt1, mgt1.invite("mgt2"))
     assert answer.rc == 0 and key_of(mgt2) != key_of(mgt1), answer
     site.wait_voters(1, 1)
-    wait_until(lambda: mgt1.collective("show", "--check").rc == 0, 30, "the check to pass")
+    wait_until(lambda: mgt1.collective("show", "--check").rc == 0, "the check to pass")
 
 
 @pytest.mark.parametrize("size", [pytest.param(2, marks=pytest.mark.takes(22)),
@@ -127,13 +127,13 @@ def test_a_copy_of_a_running_voter_does_nothing_until_it_joins_under_its_own_nam
     members[0].run("nodedefine n1")
     site.saved(members)
     copy = copy_of(site, members[0], "mgt9").start()
-    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 60, "the refusal")
+    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, "the refusal")
     assert members[0].raw_show()["state"] != "refused"
     assert copy.etcd.config["listen-peer-urls"] == members[0].etcd.config["listen-peer-urls"], "where it can't listen"
     answer = copy.join(members[1], members[1].invite("mgt9"))
     assert answer.rc == 0 and key_of(copy) != key_of(members[0]), answer
     site.settled(members + [copy])
-    wait_until(lambda: any(name.startswith("data-") for name in os.listdir(copy.etcd_folder)), 30,
+    wait_until(lambda: any(name.startswith("data-") for name in os.listdir(copy.etcd_folder)),
                "the data of the original to be archived")
     if size == 3:
         os.remove(copy.etcd_path("etcd.json"))  # by which the harness would take it for the original
@@ -153,7 +153,7 @@ def test_a_copy_of_the_only_voter_is_refused_although_its_first_requests_fail(ne
     copy.start()
     holds_for(lambda: copy.host.ip not in copy.etcd.config["listen-peer-urls"], 8, "the copy starts no etcd")
     on(copy, "nft", "flush", "ruleset")
-    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, 30, "the refusal")
+    wait_until(lambda: "another agent named mgt1 is active" in copy.collective("show").err, "the refusal")
     assert copy.etcd.config["listen-peer-urls"] == members[0].etcd.config["listen-peer-urls"], "where it can't listen"
 
 
@@ -172,7 +172,7 @@ def test_copies_of_a_single_server_that_have_diverged_form_a_collective(new_site
     mgt1.run("nodedefine n1")
     copy = copy_of(site, mgt1, "mgt2").start()
     for number in range(30):
-        wait_until(lambda n=number: copy.run(f"nodedefine other{n}"), 60, "the copy to take a change")
+        wait_until(lambda n=number: copy.run(f"nodedefine other{n}"), "the copy to take a change")
     copy.restart()  # which writes its cache, with a higher revision than mgt1 has
     answer = copy.collective("join", mgt1.server, "--discard", "-i", mgt1.invite("mgt2"))
     assert answer.rc == 0 and key_of(copy) != key_of(mgt1), answer

@@ -11,7 +11,7 @@ from harness.hosting import External
 from harness.wait import holds_for, wait_until
 
 TTL = 5
-SOON = TTL + 30  # generous: the machine may be busy
+SOON = TTL + 30  # seconds in which nodes move; less than the delays of a minute that must not apply
 
 
 class Trio:
@@ -45,15 +45,15 @@ class Trio:
         return collections.Counter(self.managers().values())
 
     def wait_counts(self, expected, deadline=SOON):
-        wait_until(lambda: self.counts() == expected, deadline, f"managers to be {expected}")
+        wait_until(lambda: self.counts() == expected, f"managers to be {expected}", deadline=deadline)
 
     def wait_managers(self, expected, deadline=SOON):
         wait_until(lambda: {n: m for n, m in self.managers().items() if n in expected} == expected,
-                   deadline, f"managers to be {expected}")
+                   f"managers to be {expected}", deadline=deadline)
 
     def kill(self, name):
         self.named(name).kill()
-        wait_until(lambda: name in self.alive().raw_show()["offline"], SOON, f"{name} to be gone")
+        wait_until(lambda: name in self.alive().raw_show()["offline"], f"{name} to be gone")
 
     def everyone(self):
         for member in self.members:
@@ -119,7 +119,7 @@ def test_history_shows_who_moved_what_and_why(site3):
     site3.named("mgt3").kill()
     site3.wait_counts({"mgt1": 2, "mgt2": 1})
     answer = wait_until(lambda: (lambda a: "mgt3 is gone" in a.out and a)(
-        site3.alive().collective("history", "-n", "10")), 5, "the history to be told")
+        site3.alive().collective("history", "-n", "10")), "the history to be told")
     assert re.search(r"failover +mgt3 -> mgt1 2, mgt2 1 nodes? by leader on mgt[12]: mgt3 is gone",
                      answer.out), answer.out
 
@@ -145,7 +145,7 @@ def test_a_node_without_candidates_is_never_moved(site3):
     site3.alive().knows(site3.world.etcd.revision())
     facts = wait_until(lambda: [m for m in site3.alive().raw_show(True).get("managers", [])
                                 if m["name"] == "mgt2" and m.get("without_candidates") == 2],
-                       SOON, "it to be told")
+                       "it to be told")
     assert facts[0]["nodes"] == 2 and facts[0]["state"] == "offline"
     assert site3.managers()["n1"] == "mgt2"
 
@@ -156,7 +156,7 @@ def test_orphans_are_told_everywhere_and_taken_when_a_candidate_returns(site3):
     site3.kill("mgt2")
     site3.kill("mgt3")
     mgt1 = site3.named("mgt1")
-    wait_until(lambda: mgt1.raw_show().get("orphaned") == 4, SOON, "four orphans")
+    wait_until(lambda: mgt1.raw_show().get("orphaned") == 4, "four orphans")
     answer = mgt1.collective("show")
     assert answer.rc == 0
     assert "4 nodes are orphaned: none of their candidates is active; for example, node n1 (collective.manager=" \
@@ -170,8 +170,7 @@ def test_orphans_are_told_everywhere_and_taken_when_a_candidate_returns(site3):
     site3.named("mgt2").start()
     site3.wait_counts({"mgt2": 4})
     for member in ("mgt1", "mgt2"):
-        wait_until(lambda m=member: site3.named(m).raw_show().get("orphaned") == 0, SOON,
-                   f"{member} to see none")
+        wait_until(lambda m=member: site3.named(m).raw_show().get("orphaned") == 0, f"{member} to see none")
 
 
 def test_a_manager_that_is_away_when_it_is_set_is_replaced(site3):
@@ -216,7 +215,7 @@ def test_a_member_that_flaps_loses_its_nodes_once(new_trio):
     site3.run("nodeattrib n1-n2 collective.manager=mgt3")
     site3.kill("mgt3")
     wait_until(lambda: [m for m in site3.alive().raw_show(True).get("managers", [])
-                        if m["name"] == "mgt3" and m.get("waiting") == 2], SOON, "both to wait")
+                        if m["name"] == "mgt3" and m.get("waiting") == 2], "both to wait")
     assert site3.counts() == {"mgt3": 2}
     site3.configure(hold_down=0)
     site3.wait_counts({"mgt1": 2})
@@ -231,11 +230,11 @@ def test_the_first_server_that_is_up_again_does_not_get_all_nodes(new_trio):
         site.run(f"nodeattrib n{i} collective.manager=mgt{i}")
     for member in site.members:
         member.kill()
-    wait_until(lambda: not site.world.etcd.list(site.world.key("active/")), SOON, "all to be gone")
+    wait_until(lambda: not site.world.etcd.list(site.world.key("active/")), "all to be gone")
     site.named("mgt1").start()
-    wait_until(lambda: site.named("mgt1").leader() == "mgt1", SOON, "mgt1 to lead")
+    wait_until(lambda: site.named("mgt1").leader() == "mgt1", "mgt1 to lead")
     facts = wait_until(lambda: [m["name"] for m in site.named("mgt1").raw_show(True).get("managers", [])
-                                if m.get("waiting") == 1], SOON, "two nodes to wait")
+                                if m.get("waiting") == 1], "two nodes to wait")
     assert facts == ["mgt2", "mgt3"]
     site.named("mgt2").start()
     site.world.settled([site.named("mgt1"), site.named("mgt2")])
@@ -258,9 +257,9 @@ def test_after_a_power_cut_a_slow_server_keeps_its_nodes(new_site):
         member.power_off()
     mgt1.power_on(wait=False)
     mgt2.power_on()
-    wait_until(mgt2.has_quorum, 60, "etcd to return")
+    wait_until(mgt2.has_quorum, "etcd to return")
     assert site.etcd.get(site.key("active/mgt3")).lease == lease
-    wait_until(lambda: mgt2.raw_show()["offline"] == ["mgt3"], SOON, "the old lease to end")
+    wait_until(lambda: mgt2.raw_show()["offline"] == ["mgt3"], "the old lease to end")
     site.settled([mgt1, mgt2])
     holds_for(lambda: site.managers() == {"n1": "mgt3"}, 3, "the node to stay")
     slow.power_on()
@@ -268,7 +267,7 @@ def test_after_a_power_cut_a_slow_server_keeps_its_nodes(new_site):
     assert site.managers() == {"n1": "mgt3"}
     # it was back, so the next failure is an ordinary one
     slow.power_off()
-    wait_until(lambda: site.managers() != {"n1": "mgt3"}, SOON, "the node to move")
+    wait_until(lambda: site.managers() != {"n1": "mgt3"}, "the node to move", deadline=SOON)
 
 
 @pytest.mark.takes(30)
@@ -278,9 +277,9 @@ def test_a_member_that_went_during_an_outage_of_an_external_etcd_is_awaited(new_
     site.run("nodedefine n1 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt3")
     world.cluster.members[0].kill()
     site.named("mgt3").kill()
-    wait_until(lambda: site.named("mgt1").raw_show().get("stale", {}).get("age", 0) > 11, SOON, "a long outage")
+    wait_until(lambda: site.named("mgt1").raw_show().get("stale", {}).get("age", 0) > 11, "a long outage")
     world.cluster.members[0].start()
-    wait_until(lambda: site.alive().raw_show()["offline"] == ["mgt3"], SOON, "the old lease to end")
+    wait_until(lambda: site.alive().raw_show()["offline"] == ["mgt3"], "the old lease to end")
     world.settled(site.members[:2])
     holds_for(lambda: site.managers() == {"n1": "mgt3"}, 3, "the node to stay")
     site.configure(start_delay=1)
@@ -296,8 +295,7 @@ def test_what_an_administrator_writes_meanwhile_wins(site3):
     since = site3.world.etcd.revision()
 
     def by_hand():
-        wait_until(lambda: not site3.world.etcd.get(site3.world.key("active/mgt2")), SOON,
-                   "the lease to end", every=0.001)
+        wait_until(lambda: not site3.world.etcd.get(site3.world.key("active/mgt2")), "the lease to end", every=0.001)
         for node in mine:
             site3.world.etcd.put(site3.world.key(f"nodes/{node}/collective.manager"), "mgt1")
 
@@ -305,7 +303,7 @@ def test_what_an_administrator_writes_meanwhile_wins(site3):
     thread.start()
     site3.named("mgt2").kill()
     thread.join()
-    wait_until(lambda: "mgt2" not in site3.counts(), SOON, "all to be moved")
+    wait_until(lambda: "mgt2" not in site3.counts(), "all to be moved", deadline=SOON)
     managers = site3.managers()
     assert {managers[n] for n in mine} == {"mgt1"}
     # whatever came first, nothing was written over what was put by hand
@@ -320,7 +318,7 @@ def restarted(member, ttl):
     """With leases of that length from then on."""
     member.config["member"]["ttl"] = ttl
     member.restart()
-    wait_until(member.is_active, 60, f"{member.title} to be active")
+    wait_until(member.is_active, f"{member.title} to be active")
 
 
 def test_a_restart_within_the_lease_moves_nothing_and_an_end_does(site3):
@@ -343,10 +341,10 @@ def test_a_deleted_member_has_no_nodes_left(world):
     mgt1, mgt2 = world.collective(2, ttl=TTL)
     mgt1.run("nodedefine n1-n3 collective.managercandidates=mgt1,mgt2 collective.manager=mgt2")
     mgt2.kill()
-    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], SOON, "mgt2 to be offline")
+    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], "mgt2 to be offline")
     answer = mgt1.collective("delete", "mgt2")
     assert answer.rc == 0, answer
-    wait_until(lambda: set(world.managers().values()) == {"mgt1"}, SOON, "its nodes to be mgt1's")
+    wait_until(lambda: set(world.managers().values()) == {"mgt1"}, "its nodes to be mgt1's", deadline=SOON)
 
 
 @pytest.mark.takes(12)
@@ -361,7 +359,7 @@ def test_an_outage_that_all_members_shared_moves_no_node(new_trio):
     before = site.managers()
     for member in site.members:
         member.network("blackhole")
-    wait_until(lambda: not world.etcd.list(world.key("active/")), SOON, "all leases to end")
+    wait_until(lambda: not world.etcd.list(world.key("active/")), "all leases to end")
     for member in early:
         member.network("pass")
     world.settled(early)

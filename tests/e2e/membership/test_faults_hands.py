@@ -70,7 +70,7 @@ def test_f38_a_member_that_is_removed_while_it_runs_loses_its_nodes_at_once(worl
     gone = leader if who == "leader" else next(m for m in members if m is not leader)
     others = [m for m in members if m is not gone]
     etcdctl(world, "del", world.key(f"members/{gone.title}"))
-    wait_until(lambda: gone.raw_show()["state"] == "removed", 1 + ROOM, "it to know")
+    wait_until(lambda: gone.raw_show()["state"] == "removed", "it to know", deadline=1 + ROOM)
     mark = world.etcd.revision()
     answer = gone.request("update", "/noderange/n1/attributes/all", {"location.room": "x"})
     assert "errorcode" in answer[0], answer

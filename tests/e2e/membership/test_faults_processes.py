@@ -46,8 +46,8 @@ def test_f2_a_leader_that_ends_and_returns_within_its_ttl_moves_nothing(world, f
     nodes = fleet(world, members)
     leader = world.settled(members)
     assert leader.term() == 0
-    wait_until(lambda: world.leader_key() and world.leader_key().value != leader.title, 15,
-               "another to lead")
+    # That must not wait for the lease to end.
+    wait_until(lambda: world.leader_key() and world.leader_key().value != leader.title, "another to lead", deadline=15)
     leader.start()
     world.settled(members)
     nodes.unmoved()
@@ -138,7 +138,7 @@ def test_f6_a_virtual_machine_that_stands_still_finds_its_nodes_gone_and_says_wh
         frozen.freeze()
         nodes.left_by(leader, deadline=leader.ttl + 4 + ROOM)
         frozen.thaw()
-        wait_until(lambda: "paused" in leader.text, 15, "it to say that it was paused")
+        wait_until(lambda: "paused" in leader.text, "it to say that it was paused")
         site.settled(members)
     finally:
         frozen.close()
@@ -174,10 +174,8 @@ def test_f51_nodes_whose_candidates_are_all_gone_are_orphans_until_one_returns(w
     nodes = fleet(world, members, candidates="mgt2,mgt3", manager="mgt2")
     for member in members[1:]:
         member.kill()
-    wait_until(lambda: sorted(members[0].raw_show()["offline"]) == ["mgt2", "mgt3"], 20,
-               "both to be offline")
-    wait_until(lambda: len(members[0].raw_show(True).get("orphans", [])) > 0, 10,
-               "show -v to name orphans")
+    wait_until(lambda: sorted(members[0].raw_show()["offline"]) == ["mgt2", "mgt3"], "both to be offline")
+    wait_until(lambda: len(members[0].raw_show(True).get("orphans", [])) > 0, "show -v to name orphans")
     # The lease of one ended first, and the nodes may have gone to the other for a moment.
     managers = nodes.managers()
     holds_for(lambda: nodes.managers() == managers, 2, "the managers stay as they are")
@@ -185,10 +183,10 @@ def test_f51_nodes_whose_candidates_are_all_gone_are_orphans_until_one_returns(w
     assert nodes.left(had) == nodes.count
     back = next(m for m in members[1:] if m.title != had)
     back.start()
-    wait_until(back.is_active, 15, f"{back.title} to be active")
+    wait_until(back.is_active, f"{back.title} to be active")
     began = time.monotonic()
     nodes.left_by(had, deadline=1 + ROOM)
     world.seen(f"orphans taken {time.monotonic() - began:.2f} s after their candidate was active")
     assert nodes.left(back) == nodes.count
-    wait_until(lambda: not members[0].raw_show(True).get("orphans"), 10, "no orphans to be shown")
+    wait_until(lambda: not members[0].raw_show(True).get("orphans"), "no orphans to be shown")
     nodes.judged()

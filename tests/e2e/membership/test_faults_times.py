@@ -44,12 +44,12 @@ class Times:
 
     def wait(self, deadline):
         with self.nodes.recorder.away():
-            wait_until(lambda: self._moved() >= self.nodes.count, deadline,
-                       f"the nodes of {self.victim.title} to have been moved")
+            wait_until(lambda: self._moved() >= self.nodes.count,
+                       f"the nodes of {self.victim.title} to have been moved", deadline=deadline)
         self.gone = min(t for t, _ in self._lines(f"registry: {self.victim.title} is offline"))
         self.begun = min(t for t, _ in self._lines("failover: .* to be moved"))
         self.done = max(t for t, _ in self._lines(self.told))
-        self.nodes.left_by(self.victim, deadline=20)
+        self.nodes.left_by(self.victim)
         return self
 
     def within(self, bar):
@@ -128,10 +128,10 @@ def test_f16_a_leader_that_hears_nothing_lets_go_before_etcd_does(new_site, flee
         key = site.key("leader")
         ended = nodes.recorder.wait(lambda k=key, r=since: next(
             (stamp for stamp, revision, kind, one in nodes.recorder.events
-             if revision > r and kind == "DELETE" and one.key == k), None), 20, "its lease to end")
-        quiet, _ = leader.process.wait_for_line("leader: leader -> suspended", 5, line)
+             if revision > r and kind == "DELETE" and one.key == k), None), "its lease to end")
+        quiet, _ = leader.process.wait_for_line("leader: leader -> suspended", since=line)
         gaps.append(ended - quiet)
-        nodes.left_by(leader, deadline=10)
+        nodes.left_by(leader)
         site.wire.heal()
     record_property("gaps", gaps)
     site.seen(f"{fault}: it let go {', '.join(f'{g:.2f}' for g in gaps)} s before etcd did")
@@ -149,9 +149,9 @@ def test_nodes_go_at_once_to_a_candidate_that_returns_and_away_from_a_removed_me
     for member in (mgt3, mgt2):
         member.kill()
         world.end_lease(member)
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2", "mgt3"], 10, "both to be offline")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2", "mgt3"], "both to be offline")
     mgt3.start()
-    wait_until(mgt3.is_active, 20, "mgt3 to be active")
+    wait_until(mgt3.is_active, "mgt3 to be active")
     began = time.monotonic()
     taken = nodes.left_by(mgt2) - began
     mgt2.start()

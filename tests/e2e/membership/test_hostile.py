@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hosting import External
 from harness.required import missing
 from harness.wait import wait_until
@@ -25,10 +26,10 @@ def test_a_member_that_joins_elsewhere_ends_when_told_to_in_the_middle(world, pa
     token = other.invite("mgt1")
     mgt1.network("pass", delay=0.25)
     command = mgt1.spawn("join", other.server, "-i", token)
-    wait_until(lambda: world.etcd.get("/other/members/mgt1"), 10, "mgt1 to be registered")
+    wait_until(lambda: world.etcd.get("/other/members/mgt1"), "mgt1 to be registered")
     time.sleep(pause)
     mgt1.term()
-    command.communicate(timeout=10)
+    command.communicate(timeout=EVENTUALLY)
 
 
 FLOOD = r"""
@@ -65,7 +66,7 @@ def test_strangers_that_send_much_do_not_hold_the_agent_up(world):
         worst = 0
         while flood.poll() is None:
             began = time.monotonic()
-            with Session(mgt1.socket, 20) as session:
+            with Session(mgt1.socket, EVENTUALLY) as session:
                 session.collective(operation="show")
             worst = max(worst, time.monotonic() - began)
             time.sleep(0.05)
@@ -89,7 +90,7 @@ def test_an_old_token_does_not_undo_what_a_later_invitation_said(world):
     mgt2 = world.agent("mgt2")
     assert mgt2.join(mgt1, first).rc == 0
     mgt2.term()
-    wait_until(lambda: not world.etcd.get(world.key("active/mgt2")), 15, "mgt2 to be gone")
+    wait_until(lambda: not world.etcd.get(world.key("active/mgt2")), "mgt2 to be gone")
     assert mgt1.collective("delete", "mgt2").rc == 0
     second = mgt3.invite("mgt2", "-n")
     mgt2.start()
@@ -104,7 +105,7 @@ def join_held_up(joiner, member, token):
     """The command, while the joiner waits for etcd's first answer."""
     joiner.network("no_replies")
     command = joiner.spawn("join", member.server, "-i", token)
-    wait_until(lambda: any(p.bytes_up for p in joiner.proxies), 10, "it to ask etcd")
+    wait_until(lambda: any(p.bytes_up for p in joiner.proxies), "it to ask etcd")
     return command
 
 
@@ -123,7 +124,7 @@ def test_a_joiner_killed_while_it_looks_at_etcd_keeps_nothing_of_the_bundle(new_
                 if "etcd-" in name or name == "collective"]
     assert not kept()
     mgt2.kill()
-    command.communicate(timeout=10)
+    command.communicate(timeout=EVENTUALLY)
     mgt2.network("pass")
     mgt2.start()
     assert not kept()
@@ -138,14 +139,14 @@ def test_a_membership_that_cannot_be_taken_up_is_not_replaced_by_a_new_collectiv
     password = mgt2.config["etcd"]["password_file"]
     os.rename(password, password + ".away")
     mgt2.network("pass")
-    command.communicate(timeout=20)
+    command.communicate(timeout=EVENTUALLY)
     assert command.returncode == 1
     page = mgt2.collective("invite", "mgt3")
     assert page.rc == 1 and "member of a collective" in page.err, page
     assert not os.path.exists(mgt2.path("cfg", "founding"))
     os.rename(password + ".away", password)
     mgt2.restart()
-    wait_until(mgt2.is_active, 10, "mgt2 to be active")
+    wait_until(mgt2.is_active, "mgt2 to be active")
 
 
 def link_local():
@@ -185,11 +186,11 @@ def test_a_record_that_was_edited_or_copied_is_nobodys(world, field, value):
     world.etcd.put(world.key("members/copied"), good)
     world.etcd.put(world.key("members/renamed"), good.replace('"mgt2"', '"renamed"'))
     world.etcd.put(world.key("members/mgt2"), json.dumps({**json.loads(good), field: value}))
-    wait_until(lambda: members[1].raw_show().get("state") == "removed", 5, "mgt2 to be out")
+    wait_until(lambda: members[1].raw_show().get("state") == "removed", "mgt2 to be out")
 
     def alone():
         facts = members[0].raw_show()
         return facts["leader"] == "mgt1" and not facts["active"] and not facts["offline"]
-    wait_until(alone, 5, "mgt1 to see itself alone")
+    wait_until(alone, "mgt1 to see itself alone")
     world.etcd.put(world.key("members/mgt2"), good)
     world.settled(members)

@@ -69,7 +69,7 @@ def test_what_is_put_into_etcd_moves_no_cursor_and_forges_no_line(world):
         "moves": [{"from": ESCAPE, "to": ESCAPE, "nodes": 1}]}))
     put(world.key("drains/mgt1"), order)
     put(world.key("pause"), order)
-    wait_until(lambda: mgt1.raw_show().get("paused"), 10, "the pause to be known")
+    wait_until(lambda: mgt1.raw_show().get("paused"), "the pause to be known")
     said = [mgt1.collective(*words) for words in (
         ("show",), ("show", "-v"), ("history",), ("nodes",), ("nodes", ESCAPE),
         ("candidates", "n1-n3"), ("plan",), ("drain", "mgt1"), ("pause",), ("undrain", ESCAPE),
@@ -103,7 +103,7 @@ def test_every_message_is_answered_and_none_does_harm(world):
             for value in VALUES:
                 message = {"operation": operation,
                            **{k: v for k, v in usual.items() if k in fields}, field: value}
-                with Session(mgt1.socket, 10) as session:
+                with Session(mgt1.socket) as session:
                     session.send({"collective": message})
                     answer = session.receive()
                 # what is no JSON is answered without the name of an operation
@@ -128,15 +128,15 @@ def test_clients_that_go_away_in_the_middle_leave_nothing_behind(world):
           "collective.manager=mgt2")
     for delay in (0, 0.001, 0.01, 0.05):
         for message in ASK_ALL:
-            with Session(mgt1.socket, 10) as session:
+            with Session(mgt1.socket) as session:
                 session.send({"collective": message})
                 time.sleep(delay)
     # and a member that is taken away under all of them
-    sessions = [Session(mgt2.socket, 10) for _ in ASK_ALL * 2]
+    sessions = [Session(mgt2.socket) for _ in ASK_ALL * 2]
     for session, message in zip(sessions, ASK_ALL * 2):
         session.send({"collective": message})
     world.etcd.delete(world.key("members/mgt2"))
-    wait_until(lambda: mgt2.raw_show().get("state") != "active", 20, "mgt2 to know of it")
+    wait_until(lambda: mgt2.raw_show().get("state") != "active", "mgt2 to know of it")
     assert mgt2.term() == 0
     for session in sessions:
         session.close()
@@ -173,12 +173,12 @@ def test_programs_are_given_nothing_that_a_shell_may_take_for_more_than_a_name(w
                     f"grep -E 'Sig(Blk|Ign)' /proc/self/status >>{out}\necho >>{out} ended\n")
     mgt1.start()
     mgt1.invite("mgt2")
-    wait_until(mgt1.is_active, 10, "mgt1 to be active")
+    wait_until(mgt1.is_active, "mgt1 to be active")
     mgt1.run("nodedefine", "n1", "collective.manager=mgt1")
 
     def told(times):
         wait_until(lambda: os.path.exists(out) and
-                   open(out, encoding="utf-8").read().count("ended\n") == times, 15, "a hook")
+                   open(out, encoding="utf-8").read().count("ended\n") == times, "a hook")
         with open(out, encoding="utf-8") as f:
             return f.read()
     told(1)
@@ -202,10 +202,10 @@ def test_readers_that_watch_leave_room_for_root(world):
     for folder in (world.folder, mgt1.home):
         os.chmod(folder, 0o711)
     mgt1.restart()
-    wait_until(mgt1.is_active, 15, "it to be back")
+    wait_until(mgt1.is_active, "it to be back")
     with contextlib.ExitStack() as stack:
         def watch():
-            session = stack.enter_context(Session(mgt1.socket, 10))
+            session = stack.enter_context(Session(mgt1.socket))
             return session.collective(operation="watch")
         os.setgroups([])
         os.setegid(65534)

@@ -16,7 +16,7 @@ def per_renewal(site):
     def enough():
         traffic = Traffic.of(site).since(before)
         return traffic.renewals >= 4 * len(site.agents) and traffic
-    traffic = wait_until(enough, 60, "four renewals of each member", every=1)
+    traffic = wait_until(enough, "four renewals of each member", every=1)
     return traffic.requests / traffic.renewals, traffic.size / traffic.renewals
 
 
@@ -28,7 +28,7 @@ def wait_supervisors(site, titles):
     def only_there():
         assert {m.title for m in site.agents if detached.find(m.home, detached.SUPERVISOR)} == titles
         return True
-    wait_until(only_there, 90, "only the servers of etcd to have a supervisor", every=0.5)
+    wait_until(only_there, "only the servers of etcd to have a supervisor", every=0.5)
 
 
 @pytest.mark.takes(50)
@@ -45,13 +45,13 @@ def test_a_further_member_costs_the_same_and_has_no_supervisor_until_it_is_neede
     assert requests < 3.5 and size < 2000
 
     # the leader still learns which servers can run etcd
-    wait_until(lambda: all(site.etcd.get(site.key(f"etcd/hosts/{m.title}")) for m in further), 60, "their records")
+    wait_until(lambda: all(site.etcd.get(site.key(f"etcd/hosts/{m.title}")) for m in further), "their records")
     assert all(record(site, member)["installed"] for member in further)
     for member in further[:-1]:
         member.use_programs(member.state_dir)
-    wait_until(lambda: all(record(site, member).get("unable") for member in further[:-1]), 60, "etcd to be missed")
+    wait_until(lambda: all(record(site, member).get("unable") for member in further[:-1]), "etcd to be missed")
 
     mgt3.power_off()
     site.end_lease(mgt3)
-    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, 60, "mgt3 to be deleted")
-    wait_until(lambda: site.voters() == ({"mgt1", "mgt2", "mgt12"}, set()), 90, "mgt12 to become a voter")
+    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, "mgt3 to be deleted")
+    wait_until(lambda: site.voters() == ({"mgt1", "mgt2", "mgt12"}, set()), "mgt12 to become a voter")

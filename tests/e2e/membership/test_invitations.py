@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import NO_QUORUM
 from harness.wait import wait_until
 
@@ -61,7 +62,7 @@ def test_an_expired_token_says_so(trio, stranger):
     def expired():
         (entry,) = [e for e in listed(trio[0]) if e["name"] == "late"]
         return entry["state"] == "expired"
-    wait_until(expired, 5, "the invitation to expire", every=0.1)
+    wait_until(expired, "the invitation to expire", every=0.1)
     refused(stranger, trio[0], token, "Invalid token", "expired")
 
 
@@ -75,11 +76,11 @@ def test_a_used_token_names_its_use(trio, stranger):
     token = trio[2].invite("used-up")
     assert joiner.join(trio[2], token).rc == 0
     refused(stranger, trio[2], token, "Invalid token", "used")
-    wait_until(joiner.is_active, 10, "the first to be active")
+    wait_until(joiner.is_active, "the first to be active")
     joiner.term()
     trio[0].world.end_lease(joiner)
-    wait_until(lambda: "used-up" in trio[0].raw_show()["offline"], 15, "it to be offline")
-    wait_until(lambda: trio[0].collective("delete", "used-up").rc == 0, 5, "it to be deleted")
+    wait_until(lambda: "used-up" in trio[0].raw_show()["offline"], "it to be offline")
+    wait_until(lambda: trio[0].collective("delete", "used-up").rc == 0, "it to be deleted")
 
 
 @pytest.mark.smoke
@@ -124,7 +125,7 @@ def test_an_invitation_survives_its_inviters_restart(world):
     token = mgt1.invite("patient")
     mgt1.restart()
     joiner = world.agent("patient")
-    wait_until(mgt1.is_active, 10, "the inviter to be back")
+    wait_until(mgt1.is_active, "the inviter to be back")
     assert joiner.join(mgt1, token).rc == 0
 
 
@@ -133,7 +134,7 @@ def test_without_quorum_nobody_is_invited(world):
     (mgt1,) = world.collective(1)
     token = mgt1.invite("waits")
     mgt1.network("blackhole")
-    wait_until(lambda: not mgt1.raw_show()["quorum"], 15, "quorum to be lost")
+    wait_until(lambda: not mgt1.raw_show()["quorum"], "quorum to be lost")
     page = mgt1.collective("invite", "mgt9")
     assert (page.rc, page.out) == (1, "")
     assert page.err == NO_QUORUM
@@ -142,7 +143,7 @@ def test_without_quorum_nobody_is_invited(world):
     assert page.rc == 1
     assert page.err.startswith("Collective does not have quorum")
     mgt1.network("pass")
-    wait_until(mgt1.is_active, 15, "quorum to be back")
+    wait_until(mgt1.is_active, "quorum to be back")
     page = joiner.join(mgt1, token)
     assert page.rc == 0, "the token was not used up by the refusal"
 
@@ -176,11 +177,12 @@ def test_the_token_is_not_to_be_seen_in_the_process_list(world):
         def argv():
             with open(f"/proc/{command.pid}/cmdline", "rb") as f:
                 return f.read()
-        wait_until(lambda: b"join" in argv(), 5, "the command to run")
-        wait_until(lambda: token.encode() not in argv(), 2, "the token to be overwritten")
+        wait_until(lambda: b"join" in argv(), "the command to run")
+        # A command that has ended has no arguments either, so the token has to go while it still waits.
+        wait_until(lambda: token.encode() not in argv(), "the token to be overwritten", deadline=2)
         assert token[:20].encode() not in argv()
         hole.set("pass")
-        assert command.wait(20) == 0
+        assert command.wait(EVENTUALLY) == 0
     finally:
         if command.poll() is None:
             command.kill()

@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.wait import wait_until
 
 
@@ -27,7 +28,7 @@ def picture(agent):
 def joined(world, inviter, joiner, token):
     page = joiner.join(inviter, token)
     assert page.rc == 0, page
-    wait_until(joiner.is_active, 10, f"{joiner.title} to be active")
+    wait_until(joiner.is_active, f"{joiner.title} to be active")
 
 
 @pytest.mark.parametrize("direction", ["up", "down"])
@@ -51,7 +52,7 @@ def test_a_join_cut_off_after_any_number_of_bytes_leaves_no_trace_and_can_be_rep
     else:
         pytest.fail("the join never came through")
     assert failures >= 6, "it was cut off in its middle"
-    wait_until(joiner.is_active, 10, "mgt2 to be active")
+    wait_until(joiner.is_active, "mgt2 to be active")
     names = sorted(k.key for k in world.etcd.list(world.key("members/")))
     assert names == [world.key("members/mgt1"), world.key("members/mgt2")]
 
@@ -92,11 +93,11 @@ def test_a_process_killed_in_the_middle_of_a_join_is_started_again_and_the_join_
         time.sleep(attempt * 0.02 + rng.random() * 0.01)
         victim = joiner if who == "joiner" else mgt1
         victim.kill()
-        command.wait(20)
+        command.wait(EVENTUALLY)
         out, err = command.communicate()
         victim.start()
         if who == "inviter":
-            wait_until(mgt1.is_active, 10, "the inviter to be back")
+            wait_until(mgt1.is_active, "the inviter to be back")
         if command.returncode == 0:
             assert out.endswith("Success\n")
             break
@@ -110,7 +111,7 @@ def test_a_process_killed_in_the_middle_of_a_join_is_started_again_and_the_join_
         way.set("pass")
         joined(world, mgt1, joiner, token)
     else:
-        wait_until(joiner.is_active, 10, "the joiner to be active")
+        wait_until(joiner.is_active, "the joiner to be active")
     names = sorted(k.key for k in world.etcd.list(world.key("members/")))
     assert names == [world.key("members/mgt1"), world.key("members/mgt2")]
 
@@ -121,11 +122,11 @@ def test_a_token_redeemed_by_fifty_in_parallel_has_one_winner(world):
     for one in crowd:
         one.start(wait=False)
     for one in crowd:
-        wait_until(one.answers, 30, "the crowd to be there")
+        wait_until(one.answers, "the crowd to be there")
         # The crowd stands for other machines, and must not take the processors from etcd and the inviter.
         os.setpriority(os.PRIO_PROCESS, one.process.pid, 19)
     with concurrent.futures.ThreadPoolExecutor(50) as pool:
-        pages = list(pool.map(lambda one: one.join(mgt1, token, timeout=120), crowd))
+        pages = list(pool.map(lambda one: one.join(mgt1, token), crowd))
     winners = [p for p in pages if p.rc == 0]
     assert len(winners) == 1, pages
     for page in pages:
@@ -182,14 +183,14 @@ def test_a_good_join_succeeds_amid_ten_thousand_bad_handshakes(world):
     threads = [threading.Thread(target=noise) for _ in range(12)]
     for thread in threads:
         thread.start()
-    assert halfway.wait(60)
-    page = joiner.join(mgt1, token, timeout=120)
+    assert halfway.wait(EVENTUALLY)
+    page = joiner.join(mgt1, token)
     under_way = done[0]
     for thread in threads:
         thread.join()
     assert page.rc == 0, page
     assert under_way < total, "the join was over before the noise was"
-    wait_until(joiner.is_active, 15, "the joiner to be active")
+    wait_until(joiner.is_active, "the joiner to be active")
     assert mgt1.raw_show()["quorum"], "the inviter kept its lease"
     assert len(world.leader_history()) == 1, "leadership never moved"
 
@@ -242,7 +243,7 @@ def test_a_joiner_needs_no_etcd_settings_of_its_own(world):
     joiner.start()
     joined(world, mgt1, joiner, token)
     joiner.restart()
-    wait_until(joiner.is_active, 10, "it to be active after a restart, too")
+    wait_until(joiner.is_active, "it to be active after a restart, too")
 
 
 def test_the_former_configuration_is_kept_in_a_dated_folder_that_the_log_names(world):
@@ -268,12 +269,12 @@ def test_inviting_a_name_again_replaces_its_stale_entry(world):
     mgt1, mgt2 = world.collective(2)
     old = world.etcd.get(world.key("members/mgt2"))
     mgt2.kill()
-    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], 15, "mgt2 to be offline")
+    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], "mgt2 to be offline")
     replacement = world.agent("mgt2-new")
     joined(world, mgt1, replacement, mgt1.invite("mgt2"))
     new = world.etcd.get(world.key("members/mgt2"))
     assert new.value != old.value
     mgt2.start()
     wait_until(lambda: "redo invitation process" in mgt2.collective("show").err +
-               mgt2.collective("show").out, 15, "the old one to say that it is replaced")
+               mgt2.collective("show").out, "the old one to say that it is replaced")
     assert mgt1.raw_show()["active"] == ["mgt2"]

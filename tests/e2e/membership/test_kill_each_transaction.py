@@ -18,6 +18,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import run_command
 from harness.fleet import etcdctl
 from harness.httpproxy import HttpProxy, puts_of
@@ -151,7 +152,7 @@ def set_up(world, fleet, **kwargs):
 def end(world, kill):
     """What is left of a killed agent goes at once, and it comes back; only then its last transaction
     gets to etcd, where it was not there before, and another time, where it was."""
-    kill.process.wait(10)
+    kill.process.wait()
     active = world.etcd.get(world.key(f"active/{kill.agent.title}"))
     if active:
         world.etcd.revoke(active.lease)
@@ -160,7 +161,7 @@ def end(world, kill):
     assert not late.get("succeeded"), "a transaction of a leader that was"
 
 
-def cascade(reaper, nodes, left, deadline):
+def cascade(reaper, nodes, left):
     """Until nothing is left to move, as left() tells; how long that took."""
     world = nodes.world
     began = time.monotonic()
@@ -172,13 +173,13 @@ def cascade(reaper, nodes, left, deadline):
             over = 0
         elif not left():
             over = over or time.monotonic()
-        assert time.monotonic() < began + deadline, (
-            f"{done} kills in {deadline} s, {left()} to go")
+        assert time.monotonic() < began + EVENTUALLY, (
+            f"{done} kills in {EVENTUALLY} s, {left()} to go")
         time.sleep(0.005)
     return over - began
 
 
-def play(world, fleet, reaper, deadline, **kwargs):
+def play(world, fleet, reaper, **kwargs):
     leaders, serving, victim, nodes = set_up(world, fleet, **kwargs)
     administrator = Administrator(world, serving[0], sorted(nodes.managers()), ["srv1", "srv2"],
                                   0.05)
@@ -187,7 +188,7 @@ def play(world, fleet, reaper, deadline, **kwargs):
     lease = world.etcd.get(world.key(f"active/{victim.title}")).lease
     victim.kill()
     world.etcd.revoke(lease)
-    took = cascade(reaper, nodes, lambda: nodes.left(victim), deadline)
+    took = cascade(reaper, nodes, lambda: nodes.left(victim))
     administrator.over.set()
     administrator.join()
     world.settled([*leaders, *serving])
@@ -220,7 +221,7 @@ def test_f50_a_leader_killed_at_every_transaction_leaves_nothing_undone(world, f
     """F50: the leader is killed at each transaction of a failover of 1,500 nodes; or at one of those
     that it has under way, and the others get through."""
     reaper = Reaper(world, alone=alone)
-    nodes, administrator, report, _ = play(world, fleet, reaper, 150, count=1500)
+    nodes, administrator, report, _ = play(world, fleet, reaper, count=1500)
     proven(reaper, nodes, administrator, report)
 
 
@@ -233,7 +234,7 @@ def test_f50_a_leader_killed_at_every_transaction_of_a_drain(world, fleet):
     reaper.watch(*leaders, another)
     answer = serving[0].collective("drain", "srv1", "--reason", "new fans", "--no-wait")
     assert answer.rc == 0, answer
-    took = cascade(reaper, nodes, lambda: nodes.left("srv1"), 120)
+    took = cascade(reaper, nodes, lambda: nodes.left("srv1"))
     world.settled([*leaders, another, *serving])
     report = nodes.judged()
     world.seen(f"{nodes.count} nodes in {took:.1f} s with {len(reaper.kills)} kills")
@@ -251,8 +252,8 @@ def test_f50_a_leader_killed_at_every_transaction_of_a_rebalancing(world, fleet)
     command = serving[0].spawn("rebalance", "--max-moves", "250")
     try:
         order = world.key("rebalance")
-        nodes.recorder.wait(lambda: order in nodes.recorder.keys, 10, "the order to be there")
-        took = cascade(reaper, nodes, lambda: order in nodes.recorder.keys, 120)
+        nodes.recorder.wait(lambda: order in nodes.recorder.keys, "the order to be there")
+        took = cascade(reaper, nodes, lambda: order in nodes.recorder.keys)
     finally:
         command.kill()
         command.communicate()
@@ -271,7 +272,7 @@ def test_f50_a_leader_killed_at_every_transaction_of_ten_thousand_nodes(
         world, fleet, record_property):
     """F50: the same with 10,000 nodes, each with candidates of its own."""
     reaper = Reaper(world, ("before", "after", "after"))
-    nodes, administrator, report, took = play(world, fleet, reaper, 200, count=10000, own=True)
+    nodes, administrator, report, took = play(world, fleet, reaper, count=10000, own=True)
     record_property("took", took)
     record_property("kills", len(reaper.kills))
     proven(reaper, nodes, administrator, report)

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import NO_QUORUM
 from harness.etcdclient import b64
 from harness.hosting import External
@@ -44,10 +45,10 @@ def test_an_offline_member_is_deleted_and_out_for_good(world):
     assert (page.rc, page.out) == (0, "Successfully deleted mgt2\n"), "it waits for the lease"
     assert "run collective rekey" in page.err, "and when that is due"
     since = world.etcd.revision()
-    wait_until(lambda: mgt1.raw_show()["offline"] == [], 10, "mgt1 to see itself alone")
+    wait_until(lambda: mgt1.raw_show()["offline"] == [], "mgt1 to see itself alone")
 
     mgt2.start()
-    wait_until(lambda: mgt2.raw_show()["state"] == "removed", 10, "mgt2 to know that it is out")
+    wait_until(lambda: mgt2.raw_show()["state"] == "removed", "mgt2 to know that it is out")
     page = mgt2.collective("show")
     assert "redo invitation process" in page.err + page.out, page
     page = mgt2.collective("invite", "mgt3")
@@ -64,8 +65,9 @@ def test_a_member_deleted_while_it_runs_resigns(world):
     """Its record is taken away by hand: the command refuses to delete an active member."""
     mgt1, mgt2 = world.collective(2)
     world.etcd.delete(world.key("members/mgt1"))
-    wait_until(lambda: mgt1.raw_show()["state"] == "removed", 10, "mgt1 to know that it is out")
-    wait_until(lambda: world.acting_leaders([mgt1, mgt2]) == ["mgt2"], 10, "mgt2 to lead")
+    # Neither step may wait for the lease to end.
+    wait_until(lambda: mgt1.raw_show()["state"] == "removed", "mgt1 to know that it is out", deadline=10)
+    wait_until(lambda: world.acting_leaders([mgt1, mgt2]) == ["mgt2"], "mgt2 to lead", deadline=10)
     assert mgt1.collective("invite", "x").rc == 1
 
 
@@ -73,9 +75,9 @@ def test_a_member_deleted_while_it_runs_resigns(world):
 def test_delete_is_refused_without_quorum(world):
     mgt1, mgt2 = world.collective(2)
     mgt2.kill()
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], 12, "mgt2 to be offline")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], "mgt2 to be offline")
     mgt1.network("blackhole")
-    wait_until(lambda: not mgt1.raw_show()["quorum"], 12, "quorum to be lost")
+    wait_until(lambda: not mgt1.raw_show()["quorum"], "quorum to be lost")
     page = mgt1.collective("delete", "mgt2")
     assert (page.rc, page.out, page.err) == (1, "", NO_QUORUM)
 
@@ -103,7 +105,7 @@ def test_a_reinstalled_member_comes_back_with_its_four_files(world):
     mgt2.kill()
     new = reinstalled(world, mgt2, "again")
     new.start()
-    wait_until(new.is_active, 15, "the reinstalled member to be active")
+    wait_until(new.is_active, "the reinstalled member to be active")
     world.settled([mgt1, new])
     token = new.invite("mgt3")
     assert token, "it invites as any member"
@@ -126,7 +128,7 @@ def test_another_key_in_its_place_is_told_to_redo_the_invitation(world):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
                     "ec_paramgen_curve:P-384", "-nodes", "-keyout", new.path("privkey.pem"),
                     "-out", new.path("srvcert.pem"), "-days", "30", "-subj", "/CN=mgt2"],
-                   check=True, capture_output=True, timeout=20)
+                   check=True, capture_output=True, timeout=EVENTUALLY)
     os.chmod(new.path("privkey.pem"), 0o600)
     new.start(wait=False)
     text = "Invalid certificate, redo invitation process"
@@ -136,9 +138,9 @@ def test_another_key_in_its_place_is_told_to_redo_the_invitation(world):
             return text in new.text
         page = new.collective("show")
         return text in page.out + page.err
-    wait_until(told, 10, "the reason to be given")
-    new.process.wait_for_line(text, 10)
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], 12, "mgt2 to be offline")
+    wait_until(told, "the reason to be given")
+    new.process.wait_for_line(text)
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], "mgt2 to be offline")
     holds_for(lambda: mgt1.raw_show()["active"] == [], 3, "it is not active")
 
 
@@ -150,7 +152,7 @@ def test_secret_files_are_private_whatever_the_umask(world):
         assert joiner.join(mgt1, token).rc == 0
     finally:
         os.umask(old)
-    wait_until(joiner.is_active, 10, "mgt2 to be active")
+    wait_until(joiner.is_active, "mgt2 to be active")
     mgt1.invite("mgt3")
     for agent, names in ((mgt1, ["privkey.pem", "cfg/collective", "cfg/invitations"]),
                          (joiner, ["privkey.pem", "cfg/collective"])):
@@ -166,13 +168,13 @@ def test_a_secret_that_others_can_read_keeps_the_agent_from_starting(world, name
     os.chmod(mgt1.path(name), 0o644)
     mgt1.start(wait=False)
     mgt1.process.expected_exit = True
-    assert mgt1.process.wait(10) != 0
+    assert mgt1.process.wait() != 0
     said = mgt1.process.text
     assert mgt1.path(name) in said, said
     assert "chmod" in said or "0600" in said, "the remedy is named"
     os.chmod(mgt1.path(name), 0o600)
     mgt1.start()
-    wait_until(mgt1.is_active, 10, "it to start once that is repaired")
+    wait_until(mgt1.is_active, "it to start once that is repaired")
 
 
 def test_damaged_files_are_named_and_never_crash(world):
@@ -188,7 +190,7 @@ def test_damaged_files_are_named_and_never_crash(world):
                 f.write(damage)
             mgt1.start(wait=False)
             mgt1.process.expected_exit = True
-            wait_until(lambda: not mgt1.running or mgt1.answers(), 10, "it to answer or to end")
+            wait_until(lambda: not mgt1.running or mgt1.answers(), "it to answer or to end")
             if mgt1.running:
                 assert mgt1.term() == 0
             else:
@@ -197,7 +199,7 @@ def test_damaged_files_are_named_and_never_crash(world):
         with open(mgt1.path(name), "wb") as f:
             f.write(good[name])
     mgt1.start()
-    wait_until(mgt1.is_active, 10, "it to start with its own files")
+    wait_until(mgt1.is_active, "it to start with its own files")
 
 
 def test_gencert_makes_a_certificate_and_the_facts_are_shown(world):
@@ -207,14 +209,14 @@ def test_gencert_makes_a_certificate_and_the_facts_are_shown(world):
     for name in ("privkey.pem", "srvcert.pem"):
         assert os.path.exists(alone.path(name))
     text = subprocess.run(["openssl", "x509", "-in", alone.path("srvcert.pem"), "-noout", "-text"],
-                          capture_output=True, text=True, check=True, timeout=10).stdout
+                          capture_output=True, text=True, check=True, timeout=EVENTUALLY).stdout
     assert "CN = " in text
 
 
 def test_an_issued_certificate_is_of_the_collectives_authority(world):
     mgt1, mgt2 = world.collective(2)
     text = subprocess.run(["openssl", "x509", "-in", mgt2.path("srvcert.pem"), "-noout", "-text"],
-                          capture_output=True, text=True, check=True, timeout=10).stdout
+                          capture_output=True, text=True, check=True, timeout=EVENTUALLY).stdout
     assert "CN = mgt2" in text.replace("CN=mgt2", "CN = mgt2")
     assert "127.0.0.1" in text, "the address is among its names"
     facts = mgt2.raw_show(True)["certificate"]
@@ -243,13 +245,13 @@ def test_the_registry_holds_no_secret(world):
 @pytest.mark.usefixtures("short_leases")
 def test_the_log_names_who_comes_and_goes_once(world):
     mgt1, mgt2, mgt3 = world.collective(3)
-    mgt2.process.wait_for_line("registry: mgt3 is active, at 127.0.0.1", 5)
+    mgt2.process.wait_for_line("registry: mgt3 is active, at 127.0.0.1")
     mgt3.kill()
-    wait_until(lambda: "mgt3" in mgt1.show()["offline"], 15, "mgt3 to be offline")
-    wait_until(lambda: "mgt3" in mgt2.show()["offline"], 15, "mgt3 to be offline")
+    wait_until(lambda: "mgt3" in mgt1.show()["offline"], "mgt3 to be offline")
+    wait_until(lambda: "mgt3" in mgt2.show()["offline"], "mgt3 to be offline")
     assert mgt1.collective("delete", "mgt3").rc == 0
     for agent in (mgt1, mgt2):
-        agent.process.wait_for_line("registry: mgt3 is no longer a member", 5)
+        agent.process.wait_for_line("registry: mgt3 is no longer a member")
         for line in ("registry: mgt3 is now a member", "registry: mgt3 is active",
                      "warning: registry: mgt3 is offline"):
             assert agent.text.count(line) == 1, agent.text
@@ -262,9 +264,9 @@ def test_a_lease_that_can_not_be_kept_is_logged_and_no_blank_line_of_show(world)
     os.remove(os.path.join(mgt1.state_dir, "lease"))
     os.mkdir(os.path.join(mgt1.state_dir, "lease"))
     mgt1.start()
-    mgt1.process.wait_for_line("warning: state: cannot save the lease for the next start", 5)
+    mgt1.process.wait_for_line("warning: state: cannot save the lease for the next start")
     assert "\n\n" not in "\n" + mgt1.collective("show").err
-    wait_until(mgt1.is_active, 15, "mgt1 to be active again")
+    wait_until(mgt1.is_active, "mgt1 to be active again")
     assert "is writable again" not in mgt1.text, "the other files of the folder say nothing about it"
 
 
@@ -274,7 +276,7 @@ def test_a_member_that_is_called_otherwise_is_told_its_name(world):
     mgt2.config.setdefault("member", {})["name"] = "mgt9"
     mgt2.write_config()
     mgt2.start()
-    wait_until(lambda: "joined as mgt2" in mgt2.collective("show").err, 10, "it to be told")
+    wait_until(lambda: "joined as mgt2" in mgt2.collective("show").err, "it to be told")
     assert "deleted" not in mgt2.collective("show").err
     mgt2.term()
     mgt2.config["member"]["name"] = "mgt2"
@@ -329,7 +331,7 @@ def change(agent, operation, path, **parameters):
 
 
 def offline(agent, name):
-    wait_until(lambda: name in agent.raw_show()["offline"], 12, f"{name} to be offline")
+    wait_until(lambda: name in agent.raw_show()["offline"], f"{name} to be offline")
 
 
 def nodes(agent):
@@ -344,15 +346,15 @@ def secret(agent, node):
 def test_a_deleted_member_follows_nothing_new_and_gives_no_secret_out(world):
     mgt1, mgt2 = world.collective(2)
     change(mgt1, "create", "/noderange/", name="n1", **{SECRET: "old password"})
-    wait_until(lambda: secret(mgt2, "n1").out == "old password\n", 10, "mgt2 to have it")
+    wait_until(lambda: secret(mgt2, "n1").out == "old password\n", "mgt2 to have it")
     copy = os.path.join(mgt2.state_dir, "copy")
-    wait_until(lambda: os.path.isdir(copy) and os.listdir(copy), 10, "the copy to be on disk")
+    wait_until(lambda: os.path.isdir(copy) and os.listdir(copy), "the copy to be on disk")
     mgt2.stop()
     offline(mgt1, "mgt2")
     assert mgt1.collective("delete", "mgt2").rc == 0
     change(mgt1, "create", "/noderange/", name="n2", **{SECRET: "new password"})
     mgt2.cont()
-    wait_until(lambda: mgt2.raw_show()["state"] == "removed", 20, "mgt2 to know of it")
+    wait_until(lambda: mgt2.raw_show()["state"] == "removed", "mgt2 to know of it")
 
     def is_out():
         assert "n1" in nodes(mgt2), "what it had can be read"
@@ -363,7 +365,7 @@ def test_a_deleted_member_follows_nothing_new_and_gives_no_secret_out(world):
         return True
     is_out()
     mgt2.restart()
-    wait_until(lambda: mgt2.raw_show()["state"] == "removed", 20, "mgt2 to know of it again")
+    wait_until(lambda: mgt2.raw_show()["state"] == "removed", "mgt2 to know of it again")
     change(mgt1, "create", "/noderange/", name="n3")
     holds_for(lambda: is_out() and "n3" not in nodes(mgt2), 2, "it follows nothing")
     page = mgt2.collective("dump", "--unprotected", mgt2.path("backup"))
@@ -371,7 +373,7 @@ def test_a_deleted_member_follows_nothing_new_and_gives_no_secret_out(world):
 
     assert mgt2.join(mgt1, mgt1.invite("mgt2")).rc == 0
     world.settled([mgt1, mgt2])
-    wait_until(lambda: "n3" in nodes(mgt2), 10, "what it missed to be there")
+    wait_until(lambda: "n3" in nodes(mgt2), "what it missed to be there")
     assert secret(mgt2, "n2").out == "new password\n"
 
 
@@ -384,17 +386,16 @@ def test_an_agent_that_went_on_after_its_deletion_stops_when_it_is_newer(world):
     assert mgt1.collective("delete", "mgt2").rc == 0
     change(mgt1, "create", "/noderange/", name="n1")
     revision = int(mgt1.raw_show(True)["database"]["revision"])
-    wait_until(lambda: int(mgt1.raw_show(True)["database"]["copy_revision"]) >= revision, 10,
-               "the copy on disk")
+    wait_until(lambda: int(mgt1.raw_show(True)["database"]["copy_revision"]) >= revision, "the copy on disk")
     mgt1.term()
     theirs = os.path.join(mgt2.state_dir, "copy")
     shutil.rmtree(theirs)
     shutil.copytree(os.path.join(mgt1.state_dir, "copy"), theirs)
     mgt1.start()
-    wait_until(mgt1.is_active, 15, "mgt1 to be active")
+    wait_until(mgt1.is_active, "mgt1 to be active")
     change(mgt1, "create", "/noderange/", name="n2")
     mgt2.start()
-    wait_until(lambda: mgt2.raw_show()["state"] == "removed", 20, "mgt2 to know of it")
+    wait_until(lambda: mgt2.raw_show()["state"] == "removed", "mgt2 to know of it")
     change(mgt1, "create", "/noderange/", name="n3")
     holds_for(lambda: "n1" in nodes(mgt2) and "n2" not in nodes(mgt2) and "n3" not in nodes(mgt2), 2,
               "it follows nothing")
@@ -407,13 +408,13 @@ def test_when_everything_is_deleted_in_etcd_the_members_keep_it_whole(world):
     change(mgt1, "create", "/noderange/", name="n1", groups="compute")
     world.etcd.call("/v3/kv/deleterange", {"key": b64(world.key("")),
                                            "range_end": b64(world.key("")[:-1] + "0")})
-    wait_until(lambda: mgt1.raw_show()["state"] == "removed", 20, "it to know of it")
+    wait_until(lambda: mgt1.raw_show()["state"] == "removed", "it to know of it")
     for _ in range(2):
         groups = str(mgt1.request("retrieve", "/nodegroups/"))
         told = str(mgt1.request("retrieve", "/nodes/n1/attributes/current"))
         assert "compute" in groups and "service" in groups and "compute" in told, (groups, told)
         mgt1.restart()
-        wait_until(lambda: mgt1.raw_show()["state"] == "removed", 20, "it to know of it again")
+        wait_until(lambda: mgt1.raw_show()["state"] == "removed", "it to know of it again")
 
 
 def test_a_ca_that_the_administrator_keeps_in_the_state_folder_stays(new_site):
@@ -425,7 +426,7 @@ def test_a_ca_that_the_administrator_keeps_in_the_state_folder_stays(new_site):
     mgt1.start()
     mgt1.invite("mgt2")
     mgt1.restart()
-    wait_until(mgt1.is_active, 15, "it to be active")
+    wait_until(mgt1.is_active, "it to be active")
 
 
 @pytest.mark.usefixtures("short_leases")

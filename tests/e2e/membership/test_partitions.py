@@ -35,7 +35,7 @@ def test_an_outage_shorter_than_the_ttl_is_survived_as_leader(world):
     members[0].network("blackhole")
     time.sleep(3)
     members[0].network("pass")
-    wait_until(lambda: world.settled(members) is members[0], 15, "mgt1 to lead on")
+    wait_until(lambda: world.settled(members) is members[0], "mgt1 to lead on")
     assert world.leader_history(since + 1) == []
 
 
@@ -46,7 +46,7 @@ def test_all_cut_off_and_back_leads_to_one_leader_again(world3):
     for member in members:
         member.network("blackhole")
     for member in members:
-        wait_until(lambda m=member: not m.raw_show()["quorum"], 15, "quorum to be lost")
+        wait_until(lambda m=member: not m.raw_show()["quorum"], "quorum to be lost")
     assert all(m.raw_show()["quorum"] is False for m in members)
     for member in members:
         member.network("pass")
@@ -64,7 +64,8 @@ def test_a_minority_member_of_etcd_is_left_at_once(world3):
     for member in world3.cluster.members:
         if member is not victim:
             member.stop()
-    wait_until(lambda: not members[0].raw_show()["quorum"], 15, "quorum to be lost")
+    # The member must not wait for its lease to end.
+    wait_until(lambda: not members[0].raw_show()["quorum"], "quorum to be lost", deadline=15)
     for member in world3.cluster.members:
         if member is not victim:
             member.cont()

@@ -51,7 +51,7 @@ def test_nodes_go_to_their_preferred_manager_only_when_they_move(world, short_le
     ok(mgt1, "undrain", "mgt1")
     assert loads(world) == {"mgt2": 4, "mgt3": 4}
     mgt2.kill()
-    wait_until(lambda: loads(world) == {"mgt3": 8}, 90, "the failover")
+    wait_until(lambda: loads(world) == {"mgt3": 8}, "the failover")
     wait_no_finding(mgt1, "rebalance_due")
 
 
@@ -75,8 +75,7 @@ def test_a_noderange_limits_a_rebalancing_and_status_says_when_one_is_due(world)
     mgt1, mgt2, _ = world.collective(3)
     mgt2.run(f"nodedefine a1-a280,b1-b20 {ON_MGT1}")
     due = [("notice", "a rebalance is due: 200 nodes would move (mgt1 has 300, and would have 100)")]
-    wait_until(lambda: [(row["level"], row["text"]) for row in findings(mgt2, "rebalance_due")] == due,
-               60, "the notice")
+    wait_until(lambda: [(row["level"], row["text"]) for row in findings(mgt2, "rebalance_due")] == due, "the notice")
     assert due[0][1] in " ".join(ok(mgt2, "status").out.split())
     assert "rebalance" not in ok(mgt2, "show").err
     for wrong, why in (("nosuch", "Invalid Noderange"), ("everything@", "Invalid Noderange"),
@@ -90,7 +89,7 @@ def test_a_noderange_limits_a_rebalancing_and_status_says_when_one_is_due(world)
     assert loads(world, "a") == {"mgt1": 280} and loads(world, "b") == {"mgt2": 10, "mgt3": 10}
     assert ok(mgt2, "rebalance", "collective.manager=mgt1>4").out.endswith("\n4 nodes moved\n")
     world.etcd.put(world.key("rebalance"), json.dumps({"strict_id": "x", "noderange": "deleted", "left": "9"}))
-    wait_until(lambda: world.etcd.get(world.key("rebalance")) is None, 60, "the leader to end the order")
+    wait_until(lambda: world.etcd.get(world.key("rebalance")) is None, "the leader to end the order")
     assert loads(world)["mgt1"] == 276
     ok(mgt1, "rebalance", "--max-moves", "170")
     wait_no_finding(mgt2, "rebalance_due")
@@ -103,7 +102,7 @@ def test_an_older_member_ignores_neither_a_noderange_nor_a_preference(world):
     old.program, _ = released.require("0.4.0")
     new.term()
     old.start()
-    wait_until(lambda: world.acting_leaders([old]), 60, "the older member to lead")
+    wait_until(lambda: world.acting_leaders([old]), "the older member to lead")
     new.start()
     assert world.settled(members) is old
     new.run(f"nodedefine n1-n8 {ON_MGT1}")
@@ -118,7 +117,7 @@ def test_an_older_member_ignores_neither_a_noderange_nor_a_preference(world):
     old.knows(world.etcd.revision())
     holds_for(lambda: loads(world) == {"mgt1": 8}, 1, "no node moves")
     ok(old, "resign")
-    wait_until(lambda: world.etcd.get(world.key("rebalance")) is None, 60, "the newer leader to carry it out")
+    wait_until(lambda: world.etcd.get(world.key("rebalance")) is None, "the newer leader to carry it out")
     assert loads(world) == {"mgt1": 7, "mgt2": 1} and world.managers()["n8"] == "mgt2"
 
 

@@ -43,7 +43,7 @@ def over(agents, key):
             if (facts["key"], facts["stage"]) != (key, "idle") or key_file(agent)[1]:
                 raise AssertionError(f"{agent.title}: {facts}, {key_file(agent)[1]}")
         return len({key_file(agent)[0] for agent in agents}) == 1
-    wait_until(is_over, 60, f"{[agent.title for agent in agents]} to have the key {key} alone")
+    wait_until(is_over, f"{[agent.title for agent in agents]} to have the key {key} alone")
 
 
 def define(agent, name, **attributes):
@@ -115,7 +115,7 @@ def test_a_restarted_member_and_a_new_one_have_the_new_key(world):
     key = rekey(first)
     over([first, second], key)
     second.restart()
-    wait_until(second.is_active, 15, "the restarted member to be active")
+    wait_until(second.is_active, "the restarted member to be active")
     third = world.add(second, "mgt3")
     world.settled([first, second, third])
     for agent in (second, third):
@@ -128,9 +128,9 @@ def test_a_restarted_member_and_a_new_one_have_the_new_key(world):
 def test_who_was_away_for_two_changes_comes_back(world):
     first, second, third = world.collective(3)
     define(first, "n1", **{PASSWORD: "one"})
-    wait_until(lambda: secret(third, "n1") == {"value": "one"}, 5, "the value to be there")
+    wait_until(lambda: secret(third, "n1") == {"value": "one"}, "the value to be there")
     third.kill()
-    wait_until(lambda: first.raw_show()["offline"] == ["mgt3"], 12, "mgt3 to be offline")
+    wait_until(lambda: first.raw_show()["offline"] == ["mgt3"], "mgt3 to be offline")
     for text in ("two", "three"):
         over([first, second], rekey(second))
         assert update(second, "n1", **{PASSWORD: text}) is None
@@ -143,7 +143,7 @@ def test_who_was_away_for_two_changes_comes_back(world):
     def swept():
         left = [kv.key for kv in world.etcd.list(world.key("rekey/wrapped/"))]
         return all(f"/{key}/" in name for name in left)
-    wait_until(swept, 10, "former keys to be removed from etcd")
+    wait_until(swept, "former keys to be removed from etcd")
 
 
 class Traffic:
@@ -193,14 +193,14 @@ def test_secrets_are_read_and_written_while_one_joins_and_one_is_killed(world):
     for name in ("n1", "w0", "w1", "w2"):
         define(first, name, **{PASSWORD: name})
     for agent in agents:
-        wait_until(lambda a=agent: "value" in secret(a, "w2"), 5, "the secrets to be everywhere")
+        wait_until(lambda a=agent: "value" in secret(a, "w2"), "the secrets to be everywhere")
     token = first.invite("mgt4")
     fourth = world.agent("mgt4")
     with Traffic(agents) as traffic:
         begun = threading.Thread(target=second.ask, args=("rekey",))
         third.stop()  # it is active, and can't say that it has the key
         begun.start()
-        wait_until(lambda: how(first).get("waiting") == ["mgt3"], 10, "mgt3 to be waited for")
+        wait_until(lambda: how(first).get("waiting") == ["mgt3"], "mgt3 to be waited for")
         assert "in progress" in first.ask("rekey")["error"], "a second one at the same time"
         assert fourth.join(first, token).rc == 0
         third.process.expected_exit = True
@@ -210,7 +210,7 @@ def test_secrets_are_read_and_written_while_one_joins_and_one_is_killed(world):
         key = how(first)["to"]
         over([first, second, fourth], key)
         reads = traffic.reads
-        wait_until(lambda: traffic.reads > reads + 50 and traffic.writes > 10, 60, "some more traffic")
+        wait_until(lambda: traffic.reads > reads + 50 and traffic.writes > 10, "some more traffic")
     assert not traffic.faults, traffic.faults[:5]
     third.start()
     world.settled([first, second, third, fourth])
@@ -228,7 +228,7 @@ def test_the_next_leader_goes_on(world):
     others[0].stop()
     begun = threading.Thread(target=others[1].ask, args=("rekey",))
     begun.start()
-    wait_until(lambda: how(others[1]).get("waiting") == [others[0].title], 10, "it to wait")
+    wait_until(lambda: how(others[1]).get("waiting") == [others[0].title], "it to wait")
     leader.kill()
     world.end_lease(leader)
     others[0].cont()
@@ -267,7 +267,7 @@ def test_a_key_that_was_lost_on_the_way_is_replaced(world):
     state = {"key": "0123abcd", "from": how(first)["key"], "stage": "distribute", "by": "mgt9",
              "at": "1790000000"}
     world.etcd.put(world.key("rekey/state"), as_a_member(first, "rekey/state", state))
-    wait_until(lambda: how(second).get("waiting") == ["mgt1", "mgt2"], 10, "the change to be seen")
+    wait_until(lambda: how(second).get("waiting") == ["mgt1", "mgt2"], "the change to be seen")
     assert update(second, "n1", **{PASSWORD: "two"}) is None
     over([first, second], rekey(second))
     assert secret(first, "n1") == {"value": "two"}
@@ -277,13 +277,13 @@ def test_a_key_that_was_lost_on_the_way_is_replaced(world):
 def test_a_deleted_member_is_not_waited_for_and_gets_nothing(world):
     first, second, third = world.collective(3)
     third.kill()
-    wait_until(lambda: first.raw_show()["offline"] == ["mgt3"], 12, "mgt3 to be offline")
+    wait_until(lambda: first.raw_show()["offline"] == ["mgt3"], "mgt3 to be offline")
     assert first.collective("delete", "mgt3").rc == 0
     key = rekey(first)
     over([first, second], key)
     assert not [kv for kv in world.etcd.list(world.key("rekey/")) if kv.key.endswith("mgt3")]
     third.start()
-    wait_until(lambda: third.raw_show()["state"] == "removed", 10, "mgt3 to know that it is out")
+    wait_until(lambda: third.raw_show()["state"] == "removed", "mgt3 to know that it is out")
     assert how(third)["key"] != key
 
 
@@ -297,7 +297,7 @@ def test_what_others_put_below_rekey_hurts_nobody(world):
     key = rekey(first)
     over([first, second], key)
     assert update(second, "n1", **{PASSWORD: "three"}) is None
-    wait_until(lambda: secret(first, "n1") == {"value": "three"}, 5, "the value to be there")
+    wait_until(lambda: secret(first, "n1") == {"value": "three"}, "the value to be there")
     # a state of the past is none of today's
     old = [kv for kv in world.etcd.history(world.key("rekey/state"))
            if kv[1] == "PUT" and '"distribute"' in kv[2].value][-1][2].value

@@ -20,8 +20,8 @@ def restart(world, members, member, section, option, value):
     member.term()
     member.config.setdefault(section, {})[option] = value
     member.start()
-    wait_until(lambda: world.etcd.get(key).mod_revision != before.mod_revision, 60, f"{member.title} to register")
-    wait_until(lambda: granted(world, f"active/{member.title}") == member.ttl, 30, "the configured TTL")
+    wait_until(lambda: world.etcd.get(key).mod_revision != before.mod_revision, f"{member.title} to register")
+    wait_until(lambda: granted(world, f"active/{member.title}") == member.ttl, "the configured TTL")
     world.settled(members)
     assert world.etcd.get(key).create_revision == before.create_revision, f"offline after a change of {option}"
 
@@ -50,10 +50,10 @@ def test_a_new_port_of_the_only_voter_keeps_the_members_active(new_site, option,
     voter, first = members[0], members[0].etcd.process
     voter.config["etcd"][option] = 14002
     voter.restart()
-    wait_until(lambda: not first.running and voter.etcd.running, 60, "etcd to be restarted")
+    wait_until(lambda: not first.running and voter.etcd.running, "etcd to be restarted")
     assert voter.etcd.config[setting].endswith(":14002")
     for member in members:
-        wait_until(lambda m=member: m.on_nodes("nodegroupdefine", m.title).rc == 0, 60, f"{member.title} to write")
+        wait_until(lambda m=member: m.on_nodes("nodegroupdefine", m.title).rc == 0, f"{member.title} to write")
     site.settled(members)
     assert not [m.title for m in members if "lease: suspended -> lost" in m.text or "lease: held -> lost" in m.text]
     assert "offline" not in voter.collective("history").out

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from harness import detached, released
+from harness import EVENTUALLY, detached, released
 from harness.agent import spawn_command
 from harness.hosting import BuiltIn, External
 from harness.load import Load
@@ -33,7 +33,7 @@ def managers(site):
 
 
 def moved_to(site, *members):
-    wait_until(lambda: managers(site) == {m.title for m in members}, SOON, "the nodes to have moved")
+    wait_until(lambda: managers(site) == {m.title for m in members}, "the nodes to have moved", deadline=SOON)
 
 
 def is_registered(site, member):
@@ -62,7 +62,7 @@ def test_the_leader_hands_everything_over_and_no_write_fails(new_site):
     define(mgt2, mgt1)
     mgt2.restart()
     assert site.settled(members) is mgt1 and not mgt2.history("shutdown")
-    leader = wait_until(lambda: next((m for m in members if leads_etcd(m)), None), SOON, "etcd to have a leader")
+    leader = wait_until(lambda: next((m for m in members if leads_etcd(m)), None), "etcd to have a leader")
     if leader is not mgt1:
         leader.client().call_at(leader.etcd.url, "/v3/maintenance/transfer-leadership",
                                 {"targetID": mgt1.etcd.status()["header"]["member_id"]}, 10)
@@ -70,10 +70,10 @@ def test_the_leader_hands_everything_over_and_no_write_fails(new_site):
     load = Load(site, [mgt2, mgt3])
     load.goes_on(more=1)
     under_way = spawn_command("nodedefine", "big1-big3000", socket=mgt1.socket)
-    wait_until(lambda: site.etcd.get(site.key("nodes/big1/groups")), SOON, "the command to begin", every=0.005)
+    wait_until(lambda: site.etcd.get(site.key("nodes/big1/groups")), "the command to begin", every=0.005)
     began = time.monotonic()
     shut_down(mgt1)
-    out, err = under_way.communicate(timeout=SOON)
+    out, err = under_way.communicate(timeout=EVENTUALLY)
     created = {line.split(":")[0] for line in out.splitlines()}
     stored = {key.key.split("/")[-2] for key in site.etcd.list(site.key("nodes/big"))}
     assert created == stored and (under_way.returncode == 0) == (len(created) == 3000), err
@@ -109,14 +109,14 @@ def test_pause_and_delay_count_and_a_whole_site_moves_nothing(world):
     define(mgt1, mgt3)
     shut_down(mgt3)
     assert not is_registered(world, mgt3)
-    wait_until(lambda: mgt1.machines()["failover"]["state"] == "waiting", SOON, "the leader to wait for the delay")
+    wait_until(lambda: mgt1.machines()["failover"]["state"] == "waiting", "the leader to wait for the delay")
 
     assert mgt1.collective("pause").rc == 0
     for member in (mgt1, mgt2):
         member.config["failover"]["delay"] = 0
         member.write_config()
         member.process.signal(signal.SIGHUP)
-        member.process.wait_for_line("failover.delay", SOON)
+        member.process.wait_for_line("failover.delay")
     assert mgt1.machines()["failover"]["state"] == "paused" and managers(world) == {"mgt3"}
     assert mgt1.collective("resume").rc == 0
     moved_to(world, mgt1, mgt2)
@@ -143,7 +143,7 @@ def test_consoles_are_closed_before_the_lease_ends(new_site, each_etcd, hangs):
     assert not goes.process("confluent").dead
     goes.agent.process.expected_exit = True
     goes.agent.process.signal(signal.SIGUSR1)
-    wait_until(lambda: not is_registered(site, goes), SOON, "the lease to be revoked", every=0.005)
+    wait_until(lambda: not is_registered(site, goes), "the lease to be revoked", deadline=SOON, every=0.005)
     assert goes.process("confluent").dead or (not hangs and goes.state()["consoles"] == [])
     stays.has_consoles("n1", "n2")
     assert goes.agent.process.ended(SOON) == 0
@@ -157,7 +157,7 @@ def test_without_a_guard_confluent_stops_serving_before_the_lease_ends(new_site,
     goes.process("guard").kill()
     goes.agent.process.expected_exit = True
     goes.agent.process.signal(signal.SIGUSR1)
-    wait_until(lambda: not goes.control("offer", "probe"), SOON, "confluent to make no offers", every=0.005)
+    wait_until(lambda: not goes.control("offer", "probe"), "confluent to make no offers", deadline=SOON, every=0.005)
     assert is_registered(site, goes)
     assert goes.agent.process.ended(SOON) == 0
     assert not is_registered(site, goes)

@@ -22,10 +22,10 @@ def test_a_leader_that_is_told_to_end_hands_over_within_a_second(world3, record_
     began = time.monotonic()
     leader.process.expected_exit = True
     leader.process.signal(15)
-    wait_until(lambda: new_leader(world3, leader.title), 5, "a new leader", every=0.01)
+    wait_until(lambda: new_leader(world3, leader.title), "a new leader", every=0.01)
     took = time.monotonic() - began
     record_property("handover", took)
-    assert leader.process.wait(10) == 0
+    assert leader.process.wait() == 0
     assert took < 1, took
 
 
@@ -43,15 +43,14 @@ def test_a_restart_within_the_ttl_moves_nothing(world):
     mgt2.term()
     ended = time.monotonic()
     mgt2.start()
-    wait_until(mgt2.is_active, 60, "mgt2 to be active")
+    wait_until(mgt2.is_active, "mgt2 to be active")
     now = world.etcd.get(world.key("active/mgt2"))
     gone = [kind for _, kind, _ in world.etcd.history(world.key("active/mgt2"), since + 1)
             if kind == "DELETE"]
     assert gone == [], "it was never away for the others"
     assert now.create_revision == active.create_revision
     assert world.leader_history(since + 1) == []
-    wait_until(lambda: lease_ends(world, mgt2) > ended + mgt2.ttl + 1, 2 * mgt2.ttl,
-               "the new process to renew the lease")
+    wait_until(lambda: lease_ends(world, mgt2) > ended + mgt2.ttl + 1, "the new process to renew the lease")
     assert mgt1.raw_show()["offline"] == [], "mgt2 stays active"
 
 
@@ -73,8 +72,8 @@ def test_a_leader_paused_beyond_its_ttl_writes_nothing_before_it_knows_where_it_
     old = world3.settled(members)
     others = [m for m in members if m is not old]
     old.stop()
-    wait_until(lambda: new_leader(world3, old.title), 15, "a new leader")
-    new = wait_until(lambda: world3.acting_leaders(others), 5, "it to act")[0]
+    wait_until(lambda: new_leader(world3, old.title), "a new leader")
+    new = wait_until(lambda: world3.acting_leaders(others), "it to act")[0]
     since = world3.etcd.revision()
     old.cont()
     seen = set()
@@ -83,7 +82,7 @@ def test_a_leader_paused_beyond_its_ttl_writes_nothing_before_it_knows_where_it_
         facts = old.raw_show()
         seen.add(facts["leader"] if facts["quorum"] else None)
         return facts["quorum"] and facts["leader"] == new
-    wait_until(settled, 15, "the old leader to see the new one", every=0.005)
+    wait_until(settled, "the old leader to see the new one", every=0.005)
     assert old.title not in seen, "it called itself leader after the pause"
     world3.settled(members)
     changes = world3.etcd.history("/confluent/", since + 1)
@@ -116,7 +115,7 @@ def test_a_leader_with_quorum_but_without_a_valid_lease_does_not_name_itself(wor
     world.settled([mgt1])
     (proxy,) = mgt1.proxies
     proxy.on_request, proxy.on_answer = on_request, on_answer
-    show, status = wait_until(suspended_with_quorum, 60, "a read to restore the quorum of the suspended leader")
+    show, status = wait_until(suspended_with_quorum, "a read to restore the quorum of the suspended leader")
     assert (show["leader"], show["active"]) == ("", ["mgt1"])
     assert (status["leader"], status["members"][0]["state"]) == ("", "active")
     proxy.on_answer = None
@@ -136,8 +135,8 @@ def test_two_agents_with_one_name_do_not_fight(world):
     def refused():
         facts = twin.raw_show()
         return facts["state"] == "refused" and facts
-    facts = wait_until(refused, 30, "the second to be refused")
-    twin.process.wait_for_line("mgt2", 10)
+    facts = wait_until(refused, "the second to be refused")
+    twin.process.wait_for_line("mgt2")
     assert facts.get("note"), "show says why"
     since = world.etcd.revision()
     holds_for(lambda: world.etcd.get(world.key("active/mgt2")).create_revision ==
@@ -146,5 +145,5 @@ def test_two_agents_with_one_name_do_not_fight(world):
     assert touched == [], "nobody fights over it"
     assert mgt2.is_active()
     mgt2.kill()
-    wait_until(twin.is_active, mgt2.ttl + 6, "the second to take the place that is free now")
+    wait_until(twin.is_active, "the second to take the place that is free now", deadline=mgt2.ttl + 6)
     assert mgt1.raw_show()["active"] == ["mgt2"]

@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.wait import wait_until
 
 
@@ -29,27 +30,27 @@ class Watch:
         for line in stream:
             put(line.rstrip("\n"))
 
-    def next(self, deadline=15):
+    def next(self, deadline=EVENTUALLY):
         line = self._lines.get(timeout=deadline)
         frame = json.loads(line) if self.as_json else line
         self.frames.append(frame)
         return frame
 
-    def until(self, what, deadline=15):
+    def until(self, what):
         """The first frame from here on for which what(frame) holds."""
-        end = time.monotonic() + deadline
+        end = time.monotonic() + EVENTUALLY
         while True:
             try:
                 frame = self.next(max(0.01, end - time.monotonic()))
             except queue.Empty:
-                raise AssertionError(f"not seen within {deadline} s; seen: {self.frames[-20:]}, "
+                raise AssertionError(f"not seen within {EVENTUALLY} s; seen: {self.frames[-20:]}, "
                                      f"notes: {self.notes}") from None
             if what(frame):
                 return frame
 
-    def event(self, kind, deadline=15, **facts):
+    def event(self, kind, **facts):
         return self.until(lambda f: f["event"] == kind and
-                          all(f.get(k.rstrip("_")) == v for k, v in facts.items()), deadline)
+                          all(f.get(k.rstrip("_")) == v for k, v in facts.items()))
 
     def ready(self):
         return self.event("ready")
@@ -57,7 +58,7 @@ class Watch:
     def end(self, signo=signal.SIGTERM):
         if self.popen.poll() is None:
             self.popen.send_signal(signo)
-        return self.popen.wait(10)
+        return self.popen.wait(EVENTUALLY)
 
     def __enter__(self):
         return self
@@ -155,8 +156,8 @@ def test_quorum_that_is_lost_and_comes_back_is_told(world):
         watch.event("quorum", quorum=False)
         watch.event("leader", from_="mgt1", to="")
         mgt1.network("pass")
-        watch.event("quorum", quorum=True, deadline=20)
-        watch.event("leader", to="mgt1", deadline=20)
+        watch.event("quorum", quorum=True)
+        watch.event("leader", to="mgt1")
         monotonic(watch.frames)
 
 
@@ -194,7 +195,7 @@ def test_a_watch_outlives_a_restart_of_the_agent(world):
         watch.event("end")
         nodes_were = len(watch.frames)
         mgt1.start()
-        watch.event("resync", deadline=20)
+        watch.event("resync")
         watch.ready()
         assert any(f["event"] == "manager" for f in watch.frames[nodes_were:])
         mgt1.run("nodeattrib", "n1", "collective.manager=mgt2")
@@ -202,7 +203,7 @@ def test_a_watch_outlives_a_restart_of_the_agent(world):
         mgt1.kill()
         mgt1.start()
         watch.ready()
-        wait_until(lambda: any("lost the connection" in note for note in watch.notes), 15, "the note on stderr")
+        wait_until(lambda: any("lost the connection" in note for note in watch.notes), "the note on stderr")
 
 
 def test_who_was_interrupted_amid_a_revision_gets_all_of_it_from_another_run(world):
@@ -258,7 +259,7 @@ def test_too_many_watchers_are_refused_with_words(world):
             assert sessions[-1].receive()["collective"]["event"] == "leader"
         assert "64" in mgt1.ask("watch")["error"]
         sessions.pop().close()
-        wait_until(lambda: not _refused(mgt1), 5, "a place to be free again")
+        wait_until(lambda: not _refused(mgt1), "a place to be free again")
     finally:
         for session in sessions:
             session.close()

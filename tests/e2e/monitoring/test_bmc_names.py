@@ -27,7 +27,7 @@ def start(site, title, names):
 
 
 def check(member):
-    report = json.loads(member.collective("check", "--json", timeout=60).out)
+    report = json.loads(member.collective("check", "--json").out)
     return [row["text"] for row in report["findings"] if row["id"].startswith("names_")]
 
 
@@ -47,16 +47,16 @@ def test_check_and_drain_compare_the_candidates(new_site, count):
     mgt2.hosts.write_text("".join(lines[3:]), "ascii")
     names.names["n3-bmc"] = "127.1.0.3"
     unknown = "mgt2 can't resolve the BMCs of 2 nodes, unlike another candidate: n[1:2]"
-    wait_until(lambda: check(mgt1) == [unknown], 90, "both members to have their programs and the nodes")
-    wait_until(lambda: mgt2.collective("status", "--can-stop", "mgt1", timeout=200).rc == 0, 200,
+    wait_until(lambda: check(mgt1) == [unknown], "both members to have their programs and the nodes")
+    wait_until(lambda: mgt2.collective("status", "--can-stop", "mgt1").rc == 0,
                "the program of mgt1 to have time for the question about its jobs")
-    advice = mgt2.collective("status", "--can-stop", "mgt1", timeout=200)
+    advice = mgt2.collective("status", "--can-stop", "mgt1")
     assert advice.rc == 0 and f"Warning: {unknown}. Add the names" in advice.err, advice
-    assert "resolve" not in mgt1.collective("status", "--can-stop", "mgt2", timeout=200).err
-    planned = mgt1.collective("rebalance", "--dry-run", "n1", timeout=200)
+    assert "resolve" not in mgt1.collective("status", "--can-stop", "mgt2").err
+    planned = mgt1.collective("rebalance", "--dry-run", "n1")
     assert planned.rc == 0 and "mgt2 can't resolve the BMC of 1 node, unlike another candidate: n1." in planned.err
-    assert "resolve" not in mgt1.collective("rebalance", "--dry-run", "n3", timeout=200).err
-    drained = mgt2.collective("drain", "mgt1", timeout=200)
+    assert "resolve" not in mgt1.collective("rebalance", "--dry-run", "n3").err
+    drained = mgt2.collective("drain", "mgt1")
     assert drained.rc == 0 and f"Warning: {unknown}. Add the names" in drained.err
     mgt2.hosts.write_text("".join(lines), "ascii")
     assert check(mgt1) == []

@@ -7,6 +7,7 @@ import socket
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.clock import Clock
 from harness.edits import content, moved, option
 from harness.findings import findings, wait_finding, wait_no_finding
@@ -50,7 +51,7 @@ def test_what_the_next_start_needs(new_site, tmp_path):
                 (option(mgt2, "etcd", "peer_port", taken.getsockname()[1]), "config_invalid", "etcd.peer_port"),
                 (moved(os.path.join(mgt2.home, "bin")), "etcd_server", "is missing or not executable")):
             with fault:
-                wait_until(lambda i=wanted, w=words: w in wait_finding(mgt1, i, "mgt2")["text"], 30, words)
+                wait_until(lambda i=wanted, w=words: w in wait_finding(mgt1, i, "mgt2")["text"], words)
                 assert "no_restart" in against_stop("mgt2")
                 assert "no_restart" not in against_stop("mgt2", force=True) + against_stop("mgt1")
     if os.getuid() == 0:
@@ -67,11 +68,11 @@ def test_what_the_next_start_needs(new_site, tmp_path):
         mgt1.ask("status")
         last = first.raw_show(True)["etcd_snapshot"]
         return last.get("copy") and all(any(f.endswith(last["file"]) for f in some) for some in files())
-    wait_until(kept_twice, 60, "a snapshot on both servers")
+    wait_until(kept_twice, "a snapshot on both servers")
     for members in ([mgt2], [first, mgt2]):
         for member in members:
             shutil.rmtree(member.etcd_path("snapshots"))
-        wait_until(kept_twice, 60, "the deleted snapshots to be replaced")
+        wait_until(kept_twice, "the deleted snapshots to be replaced")
 
     mgt2.config["member"]["ttl"] = 200
     mgt2.restart()
@@ -86,7 +87,7 @@ def test_what_the_next_start_needs(new_site, tmp_path):
 def test_a_clock_is_three_days_off(new_site, tmp_path, days, words):
     site = new_site(confluent=None)
     mgt1, _, mgt3 = site.grown(3)
-    wait_until(lambda: mgt3.raw_show(True)["etcd_snapshot"].get("copy"), 60, "a snapshot")
+    wait_until(lambda: mgt3.raw_show(True)["etcd_snapshot"].get("copy"), "a snapshot")
     clock = Clock(tmp_path)
     mgt3.env.update(clock.env)
     mgt3.power_off()
@@ -100,6 +101,6 @@ def test_a_clock_is_three_days_off(new_site, tmp_path, days, words):
         assert any(row["text"].startswith(f"the clock of mgt3 is 3d 0h {words}") for row in rows), rows
         return True
     for member in (mgt3, mgt1):
-        wait_until(lambda m=member: only_the_clock(m), 40, f"{member.title} to report only the clock")
+        wait_until(lambda m=member: only_the_clock(m), f"{member.title} to report only the clock")
     clock.set_wall(0)
-    wait_no_finding(mgt1, deadline=90)
+    wait_no_finding(mgt1, deadline=EVENTUALLY)

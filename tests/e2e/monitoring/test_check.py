@@ -15,7 +15,6 @@ from harness import detached, released
 from harness.confluent import CONFLUENT
 from harness.deploying import DeadMount, Deployers, run
 from harness.findings import wait_finding, wait_no_finding
-from harness.following import DEADLINE
 from harness.keepalived import HEALTH, mount_configuration
 from harness.required import missing
 from harness.wait import wait_until
@@ -47,7 +46,7 @@ def wait_ok(agent):
         report = check(agent)
         assert found(report) == []
         return report
-    return wait_until(is_ok, DEADLINE, "the check to find nothing")
+    return wait_until(is_ok, "the check to find nothing")
 
 
 def start(make_site, etcd, **kwargs):
@@ -218,10 +217,10 @@ def test_a_member_that_can_offer_no_boot_need_not_be_initialized(dep, has_files)
     one.agent.run("nodedefine served collective.managercandidates=mgt1,mgt2 collective.manager=mgt1")
     try:
         wait_ok(one.agent)
-        wait_until(lambda: not reported(), DEADLINE, "the status to accept it")
+        wait_until(lambda: not reported(), "the status to accept it")
         for change in ("collective.managercandidates=mgt[1:3]", "-c collective.managercandidates"):
             one.agent.run(f"nodeattrib served {change}")
-            wait_until(reported, DEADLINE, "the warning")
+            wait_until(reported, "the warning")
             expect_finding("not_initialized", check(one.agent), "mgt3")
     finally:
         one.agent.run("noderemove served")
@@ -243,7 +242,7 @@ def test_services_are_asked_what_a_node_asks(dep):
     expect_finding("tftp", report, "mgt2", "ipxe.efi")
     expect_finding("web_certificate", report, "mgt3", three.agent.host.ip)
     assert len(report["findings"]) == 5
-    assert wait_finding(two.agent, "web_server", "mgt1", DEADLINE)["text"].endswith("nothing is listening on port 443")
+    assert wait_finding(two.agent, "web_server", "mgt1")["text"].endswith("nothing is listening on port 443")
 
 
 @pytest.mark.stand_in
@@ -307,7 +306,7 @@ def test_pending_nodes_that_cannot_boot_are_named(dep):
     agent.run("noderemove p,p601,twin")
     # Removing them keeps confluent 4 as busy as defining them, and each look at its nodes adds to its work.
     for server in dep.servers:
-        wait_until(lambda s=server: not any(re.fullmatch(r"p\d+", node) for node in s.state()["nodes"]), 3 * DEADLINE,
+        wait_until(lambda s=server: not any(re.fullmatch(r"p\d+", node) for node in s.state()["nodes"]),
                    f"{server} to have none of the nodes", every=1)
         server.wait_idle()
     expect_finding("pending_profile", report, text="has a profile without boot files: p1 (local on mgt2, mgt3)")
@@ -392,7 +391,7 @@ def test_the_cheap_tests_become_findings_and_go_away(stand_ins):
     shutil.rmtree(three.files)
     three.process("confluent").kill()
     expect_finding("version_unknown", wait_until(
-        lambda: (r := check(one.agent))["members"][2]["confluent"] == "" and r, DEADLINE, "no version"), "mgt3")
+        lambda: (r := check(one.agent))["members"][2]["confluent"] == "" and r, "no version"), "mgt3")
     three.version = "4.0.0"
     three.revive(["confluent"])
     wait_finding(one.agent, "ssh_key", "mgt2")
@@ -440,21 +439,20 @@ def test_a_dead_file_server_holds_up_neither_the_agent_nor_its_end(dep):
     with contextlib.closing(DeadMount(two, two.files)) as mount, \
             concurrent.futures.ThreadPoolExecutor(8) as pool:
         waiting = [pool.submit(check, agent, "--timeout", "5") for agent in dep.agents * 2]
-        wait_until(mount.swallow, DEADLINE, "a process to wait, which can't be killed from now on")
+        wait_until(mount.swallow, "a process to wait, which can't be killed from now on")
         two.agent.run("nodedefine meanwhile")
         threads = len(os.listdir(f"/proc/{two.agent.process.pid}/task"))
         for report in [future.result() for future in waiting] + [check(two.agent, "--timeout", "5")]:
             assert found(report) == [("files_unreadable", "mgt2")] and report["seconds"] < 10
             assert 1 <= len(inspectors(two.agent)) <= 2
-        wait_until(lambda: len(os.listdir(f"/proc/{two.agent.process.pid}/task")) <= threads, DEADLINE,
-                   "no thread to be left")
+        wait_until(lambda: len(os.listdir(f"/proc/{two.agent.process.pid}/task")) <= threads, "no thread to be left")
         wait_finding(one.agent, "files_unreadable", "mgt2")
     wait_ok(one.agent)
     wait_no_finding(one.agent, "files_unreadable")
     with contextlib.closing(DeadMount(two, two.files)) as mount, \
             concurrent.futures.ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(check, one.agent)
-        wait_until(mount.swallow, DEADLINE, "a process to wait")
+        wait_until(mount.swallow, "a process to wait")
         began = time.monotonic()
         assert two.agent.term() == 0 and time.monotonic() - began < 5
         expect_finding("unchecked", waiting.result(), "mgt2")

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from harness.confluent_machine import Room
-from harness.confluent_steps import DEADLINE, enable, repeat
+from harness.confluent_steps import enable, repeat
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
@@ -50,13 +50,13 @@ def wait_for(server, wanted):
         found = [finding for finding in warnings(server) if finding["id"] != "stranded"]
         assert [finding["id"] for finding in found] == [wanted], found
         return found[0]
-    return wait_until(only_finding, 60, wanted, every=1)
+    return wait_until(only_finding, wanted, every=1)
 
 
 def wait_until_well(room):
     mgt1, mgt2 = room.servers.values()
     repeat(mgt2, "collective status --wait --timeout 20")
-    wait_until(lambda: warnings(mgt1) == [], DEADLINE, "mgt2 to share that", every=1)
+    wait_until(lambda: warnings(mgt1) == [], "mgt2 to share that", every=1)
     repeat(mgt1, GREETS)
     repeat(mgt1, "collective status --can-stop mgt2")
 
@@ -72,7 +72,7 @@ def reboot(room, name):
     former.kill()
     former.names.close()
     room.servers[name] = room.SERVER(room, name, former.host)
-    wait_until(lambda: room.servers[name].ask("systemctl", "is-active", "collectived")[0] == 0, DEADLINE, "the boot")
+    wait_until(lambda: room.servers[name].ask("systemctl", "is-active", "collectived")[0] == 0, "the boot")
 
 
 @pytest.mark.takes(40)
@@ -116,7 +116,7 @@ def test_confluent_was_started_with_a_file_that_has_been_corrected_since(site):
 def test_the_agent_returns_by_itself_however_often_its_start_has_failed(site):
     mgt2 = site.servers["mgt2"]
     mgt2.type("chmod 644 /etc/collective/privkey.pem; systemctl --no-block restart collectived")
-    wait_until(lambda: int(mgt2.type("systemctl show --value -p NRestarts collectived")) > 21, 2 * DEADLINE,
+    wait_until(lambda: int(mgt2.type("systemctl show --value -p NRestarts collectived")) > 21,
                "more starts than the unit's limit", every=2)
     mgt2.type("chmod 600 /etc/collective/privkey.pem")
     wait_until_well(site)

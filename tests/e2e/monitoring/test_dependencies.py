@@ -9,11 +9,11 @@ import subprocess
 
 import pytest
 
-from harness import detached
+from harness import EVENTUALLY, detached
 from harness.clock import Clock
 from harness.edits import reload
 from harness.etcd import SMALL
-from harness.findings import findings, wait_finding, wait_no_finding
+from harness.findings import PROMPTLY, findings, wait_finding, wait_no_finding
 from harness.guard import Group, Guard
 from harness.hosting import External
 from harness.hurried import DAY, Hurried, hurried_pair
@@ -50,10 +50,10 @@ def test_hooks(two):
 
     mgt2.config["hooks"] = {"timeout": 3600}
     reload(mgt2)
-    mgt2.process.wait_for_line("hooks.timeout", 10)
+    mgt2.process.wait_for_line("hooks.timeout")
     hook(mgt2, "manager-lost", f"while test -e {path}; do sleep 0.1; done")
     mgt2.run("nodeattrib n1 collective.manager=mgt1")
-    wait_until(lambda: mgt2.raw_show(True)["hooks"]["running"], 10, "the hook to run")
+    wait_until(lambda: mgt2.raw_show(True)["hooks"]["running"], "the hook to run")
     mgt2.run("nodeattrib n1 collective.manager=mgt2")
     wait_finding(mgt1, "hook_backlog", "mgt2")
     os.remove(path)
@@ -96,7 +96,7 @@ def test_clocks_and_certificates(two):
     os.rename(certificate, certificate + ".away")
     os.mkdir(certificate)
     clock.set_wall(350 * DAY)
-    wait_until(lambda: "can't be renewed" in wait_finding(mgt1, "certificate", "mgt2")["text"], 30, "the error")
+    wait_until(lambda: "can't be renewed" in wait_finding(mgt1, "certificate", "mgt2")["text"], "the error")
     clock.set_wall(21 * 365 * DAY)
     assert "expired on" in wait_finding(mgt1, "authority", "mgt2")["text"]
     os.rmdir(certificate)
@@ -156,7 +156,7 @@ def test_a_disk_fills_up(world, small_disk, tmp_path):
     disk.fill()
     wait_finding(mgt1, "disk_full")
     member.run("nodedefine n1-n200", "location.room=" + "x" * 1000)
-    wait_until(lambda: "No space left" in json.dumps(member.raw_show(True)["database"]), 30, "the cache to fail")
+    wait_until(lambda: "No space left" in json.dumps(member.raw_show(True)["database"]), "the cache to fail")
     assert [row["id"] for row in findings(mgt1)] == ["disk_full"]
     disk.empty()
     wait_no_finding(mgt1)
@@ -183,7 +183,7 @@ def test_confluent_is_installed_and_then_works(world, small_disk, tmp_path):
     os.makedirs(f"{opt}/confluent/bin/confluent")
     assert wait_finding(mgt1, "confluent_unused")["level"] == "notice"
     member.run("nodedefine n1 collective.manager=mgt1 secret.hardwaremanagementpassword=calvin")
-    wait_until(lambda: wait_finding(mgt1, "confluent_unused")["level"] == "warning", 30, "a warning")
+    wait_until(lambda: wait_finding(mgt1, "confluent_unused")["level"] == "warning", "a warning")
     program = StandIn(hardware["socket"])
     group.add(program.process)
     guard = Guard(member.program, member.config_file, hardware["guard"])
@@ -227,9 +227,9 @@ def test_the_certificates_for_an_external_etcd_expire(new_site, tmp_path):
     wait_finding(mgt1, "etcd_certificate", "mgt2")
     # The certificate of etcd's server expires on the same day.
     wait_until(lambda: any("(etcd.certificate) expires on" in row["text"]
-                           for row in findings(mgt1, "etcd_certificate", "mgt2")), 30, "the member's certificate")
+                           for row in findings(mgt1, "etcd_certificate", "mgt2")), "the member's certificate")
     clock.set_wall(31 * DAY)
-    wait_until(lambda: any("(etcd.ca) expired on" in row["text"] for row in findings(mgt1)), 30, "the authority")
+    wait_until(lambda: any("(etcd.ca) expired on" in row["text"] for row in findings(mgt1)), "the authority")
     clock.set_wall(0)
     wait_no_finding(mgt1)
 
@@ -270,7 +270,7 @@ def test_a_voter_with_a_read_only_disk_is_not_taken_for_a_firewall(new_site, sma
 
 
 def nft(server, *words):
-    subprocess.run([*server.host.enter, "nft", *words], check=True, capture_output=True, timeout=30)
+    subprocess.run([*server.host.enter, "nft", *words], check=True, capture_output=True, timeout=EVENTUALLY)
 
 
 @pytest.mark.takes(60)
@@ -280,7 +280,7 @@ def test_faults_around_the_built_in_etcd_in_real_time(new_site):
     site = new_site(network=Namespaces(), confluent=None)
     mgt1, mgt2, mgt3 = site.grown(3)
     key = site.key("etcd/snapshot")
-    wait_until(lambda: json.loads(site.etcd.get(key).value)["copy"] if site.etcd.get(key) else None, 60, "a snapshot")
+    wait_until(lambda: json.loads(site.etcd.get(key).value)["copy"] if site.etcd.get(key) else None, "a snapshot")
     wait_no_finding(mgt3)
 
     nft(mgt2, "add table inet filter; add chain inet filter input { type filter hook input priority 0; }; "
@@ -298,7 +298,7 @@ def test_faults_around_the_built_in_etcd_in_real_time(new_site):
         def reported():
             assert wanted <= {row["id"] for row in findings(mgt2)}, findings(mgt2)
             return True
-        wait_until(reported, 30, "all faults to be reported")
+        wait_until(reported, "all faults to be reported", deadline=PROMPTLY)
     finally:
         os.kill(supervisor.pid, signal.SIGCONT)
     assert "port 13003/tcp of etcd on mgt2" in wait_finding(mgt2, "etcd_port", "mgt1")["text"]

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.findings import findings
 from harness.hosting import External
 from harness.networks import Namespaces
@@ -41,7 +42,7 @@ def wait_yes(member):
         answer, status = can_stop(member), member.ask("status")
         assert answer.rc == 0 and status["summary"] == "it can lose 1 server", (answer, status)
         return True
-    wait_until(granted, 60, "a yes", every=0.3)
+    wait_until(granted, "a yes", every=0.3)
 
 
 def wait_no(member, reason):
@@ -53,7 +54,7 @@ def wait_no(member, reason):
         assert reason in str(findings(member)), status
         print(answer.out, member.collective("status").out)
         return True
-    wait_until(refused, 60, reason, every=0.3)
+    wait_until(refused, reason, every=0.3)
 
 
 @pytest.mark.takes(10)
@@ -162,7 +163,8 @@ def test_a_load_balancer_counts_for_the_servers_behind_it(new_site, auth):
 @pytest.mark.takes(10)
 def test_a_server_that_was_restored_from_an_older_snapshot_than_the_others(world3):
     def etcdctl(*words):
-        subprocess.run([os.environ.get("ETCDCTL") or "etcdctl", *words], check=True, capture_output=True, timeout=60,
+        subprocess.run([os.environ.get("ETCDCTL") or "etcdctl", *words], check=True, capture_output=True,
+                       timeout=EVENTUALLY,
                        cwd=world3.folder, env=dict(os.environ, ETCDCTL_API="3"))
 
     cluster = world3.cluster

@@ -68,7 +68,7 @@ def test_the_servers_of_an_external_etcd_are_shown(world3):
     leader = world3.cluster.wait_leader()
     lost = [one for one in world3.cluster.members if one is not leader][-1]
     lost.kill()
-    wait_until(lambda: f"{lost.url}  voter, DOWN" in screen(mgt1, "--wait", "--timeout", "0"), 30, "the lost server")
+    wait_until(lambda: f"{lost.url}  voter, DOWN" in screen(mgt1, "--wait", "--timeout", "0"), "the lost server")
 
 
 def test_a_port_of_an_offline_member_is_not_reported(world):

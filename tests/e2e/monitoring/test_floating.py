@@ -2,12 +2,11 @@
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.findings import findings, wait_finding, wait_no_finding
 from harness.firewall import on
 from harness.keepalived import FORMER_HEALTH, HEALTH, mount_configuration
 from harness.networks import Namespaces
-
-DEADLINE = 90  # a fault has to last 15 s longer than a lease
 
 
 def configured(*addresses, script):
@@ -25,8 +24,9 @@ def test_addresses_that_nobody_or_several_hold_are_reported(new_site):
     members = mgt1, mgt2 = site.grown(2, prepare=configured("10.77.0.111/24", "10.77.0.112/24", script=HEALTH))
     for member in members:
         on(member, "ip", "address", "add", "10.77.0.111/24", "dev", "wire")
-    assert wait_finding(mgt2, "floating_shared", deadline=DEADLINE)["text"].endswith("10.77.0.111: mgt1,mgt2")
-    assert wait_finding(mgt1, "floating_unheld", deadline=DEADLINE)["text"].endswith("10.77.0.112")
+    # A fault is reported only when it has lasted 15 s longer than a lease.
+    assert wait_finding(mgt2, "floating_shared", deadline=EVENTUALLY)["text"].endswith("10.77.0.111: mgt1,mgt2")
+    assert wait_finding(mgt1, "floating_unheld", deadline=EVENTUALLY)["text"].endswith("10.77.0.112")
     on(mgt2, "ip", "address", "delete", "10.77.0.111/24", "dev", "wire")
     on(mgt2, "ip", "address", "add", "10.77.0.112/24", "dev", "wire")
     wait_no_finding(mgt1, "floating_shared")

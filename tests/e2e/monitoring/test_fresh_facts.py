@@ -142,9 +142,9 @@ def test_no_file_prevents_a_start_that_was_promised(new_site, each_etcd, tmp_pat
     for path in filter(os.path.isfile, paths):
         for damage in (cut_short, open_to_all, make_a_folder, os.unlink):
             with damaged(path, damage, tmp_path / "saved"):
-                if wait_until(lambda: [why_no_start(mgt1, "mgt1")], 30, "an answer")[0]:
+                if wait_until(lambda: [why_no_start(mgt1, "mgt1")], "an answer")[0]:
                     refused.add(os.path.basename(path))
                     continue
                 mgt1.restart()
-                wait_until(mgt1.is_active, 60, f"a start after {damage.__name__} of {path}")
+                wait_until(mgt1.is_active, f"a start after {damage.__name__} of {path}")
     assert {"privkey.pem", "invitations", "lock"} <= refused and "lease" not in refused

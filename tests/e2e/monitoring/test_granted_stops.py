@@ -50,7 +50,7 @@ class Servers:
 
     def wait_ok(self):
         for server in self.servers:
-            answer = server.collective("status", "--wait", "--timeout", "2m", timeout=180)
+            answer = server.collective("status", "--wait", "--timeout", "2m")
             assert answer.rc == 0, answer
 
     def power_off(self, server):
@@ -89,7 +89,7 @@ class Servers:
                     (on_disk if fault in ON_DISK else passing).enter_context(fault(self, server))
                     # The next fault may keep it from being asked. Then only what it has shared can count.
                     if fault in NO_START and len(faults) > 1:
-                        wait_until(lambda s=server: all(reports_no_start(o, s) for o in self.servers), 60, "a finding")
+                        wait_until(lambda s=server: all(reports_no_start(o, s) for o in self.servers), "a finding")
                 # The boldest yes is tested. To stop a server that is of no use anyway proves least.
                 order.sort(key=lambda s: (placed.get(s) not in ON_DISK, s in placed))
                 stopped = min(self.granted(), key=order.index, default=None)
@@ -97,10 +97,10 @@ class Servers:
                 if stopped:
                     self.stops += 1
                     self.power_off(stopped)
-                    wait_until(lambda: any(map(self.takes_write, self.awake())), 60, f"a write without {stopped.title}")
+                    wait_until(lambda: any(map(self.takes_write, self.awake())), f"a write without {stopped.title}")
                     self.power_on(stopped)
             if stopped:
-                wait_until(lambda: self.is_back(stopped), 120, f"{stopped.title} to come back")
+                wait_until(lambda: self.is_back(stopped), f"{stopped.title} to come back")
         self.wait_ok()
 
     def is_back(self, server):
@@ -170,7 +170,7 @@ def etcd_runs_alone(_, server):
     etcd.cluster, etcd.data = copy.copy(cluster), data + ".new"
     etcd.cluster.initial, etcd.cluster.token = f"{etcd.name}={etcd.peer_url}", "reinstalled"
     etcd.start()
-    wait_until(etcd.healthy, 60, "the new etcd to serve")
+    wait_until(etcd.healthy, "the new etcd to serve")
     yield
     etcd.kill()
     shutil.rmtree(etcd.data)

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from harness import released, results, shipped
+from harness import EVENTUALLY, released, results, shipped
 from harness.confluent import BMC_PASSWORD
 from harness.confluents import followers
 from harness.findings import findings, wait_finding, wait_no_finding
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.needs("root")
 
 DELAY = 6  # hardware.delay
 RESTART_DELAY = 20  # the same where confluent is restarted: it is killed if its start takes longer
-CONSOLES = 240  # seconds in which confluent notices that a BMC is gone, or tries it again
+RECHECK = 60  # seconds in which a warning has to end after the BMCs have returned
 
 
 def managed(site, server):
@@ -43,7 +43,7 @@ def restart_until_ok(site, *servers):
     for server in servers:
         results.restart_confluent(server)
     for finding in ("outage", "logs_stopped"):
-        wait_no_finding(site.agents[0], finding, deadline=60)
+        wait_no_finding(site.agents[0], finding, deadline=RECHECK)
     site.heal()
     shipped.wait(site, results.Logging(site).has_gone_on, "all consoles to be logged")
     assert results.power_errors(site.servers[0]) == {}
@@ -71,8 +71,8 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
         site.run("nodeattrib n3 -c collective.managercandidates")
         assert mgt1.agent.collective("drain", "mgt3").rc == 0
         assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
-    wait_until(lambda: not site.etcd.list(site.key("outages/")), 30, "mgt2 to take nodes again")
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=EVENTUALLY)
+    wait_until(lambda: not site.etcd.list(site.key("outages/")), "mgt2 to take nodes again")
 
 
 @pytest.mark.confluent
@@ -82,10 +82,10 @@ def test_nodes_avoid_a_member_that_could_not_open_their_consoles(new_site):
     mgt1, mgt2, _ = site.servers
     with shipped.killed("guard", mgt2):
         wait_finding(mgt1.agent, "guard", "mgt2")
-        wait_until(lambda: site.etcd.list(site.key("outages/")), 30, "mgt2 to avoid nodes")
+        wait_until(lambda: site.etcd.list(site.key("outages/")), "mgt2 to avoid nodes")
         assert mgt1.agent.collective("drain", "mgt3").rc == 0
         assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
-    wait_until(lambda: not site.etcd.list(site.key("outages/")), 30, "mgt2 to take nodes again")
+    wait_until(lambda: not site.etcd.list(site.key("outages/")), "mgt2 to take nodes again")
 
 
 @pytest.mark.confluent
@@ -98,10 +98,11 @@ def test_after_the_advised_drain_the_remedy_says_how_to_test_the_repair(new_site
         wait_finding(mgt1.agent, "nodes_failing", "mgt2")
         assert mgt1.agent.collective("drain", "mgt2").rc == 0
     remedy = "Its nodes have moved. After the repair, on mgt2: collective on --here nodepower n2"
-    wait_until(lambda: wait_finding(mgt1.agent, "nodes_failing", "mgt2")["remedy"] == remedy, 30, "that remedy")
-    with Session(mgt2.agent.collective("on", "--here", "printenv", "CONFLUENT_HOST").out.strip(), 60) as session:
+    wait_until(lambda: wait_finding(mgt1.agent, "nodes_failing", "mgt2")["remedy"] == remedy, "that remedy")
+    here = mgt2.agent.collective("on", "--here", "printenv", "CONFLUENT_HOST").out.strip()
+    with Session(here, EVENTUALLY) as session:
         assert "error" not in str(session.ask("retrieve", "/noderange/n2/power/state"))
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=30)
+    wait_no_finding(mgt1.agent, "nodes_failing")
 
 
 @pytest.mark.confluent
@@ -118,9 +119,10 @@ def test_failures_outlast_the_agent_and_end_when_the_bmcs_answer_or_the_nodes_ar
         site.serving()
         assert wait_finding(mgt2.agent, "nodes_failing", "mgt2")["text"] == before
         site.run("noderemove n3,n6")
-        wait_until(lambda: not findings(mgt3.agent, "nodes_failing", "mgt3"), 30, "it to end with the nodes")
+        # The finding must not last until its failures expire.
+        wait_until(lambda: not findings(mgt3.agent, "nodes_failing", "mgt3"), "it to end with the nodes", deadline=30)
         assert findings(mgt3.agent, "requests_failed", "mgt3") == []
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=60)
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=RECHECK)
 
 
 @pytest.mark.confluent
@@ -134,12 +136,12 @@ def test_bmcs_that_start_after_confluent_do_not_hold_up_the_start(new_site):
     mgt2.process("confluent").kill()
     with results.without_bmcs(site, mgt2):
         killed = max(path.stat().st_mtime for path in (mgt2.logs / "consoles").iterdir())
-        wait_until(lambda: time.time() > killed + 1, 5, "the next second of the logs")
+        wait_until(lambda: time.time() > killed + 1, "the next second of the logs")
         mgt2.start("confluent")
-        wait_finding(mgt1.agent, "consoles_down", "mgt2", CONSOLES)
+        wait_finding(mgt1.agent, "consoles_down", "mgt2", deadline=EVENTUALLY)
         assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
         wait_finding(mgt1.agent, "requests_failed", "mgt2")
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=60)
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=RECHECK)
 
 
 @pytest.mark.confluent
@@ -151,7 +153,7 @@ def test_a_wrong_password_is_reported_across_restarts_until_it_is_corrected(new_
     # The agent dates a change between two polls, and a connection in that time might be a new one.
     holds_for(lambda: not findings(mgt1.agent, "nodes_failing"), 12, "all is well for two polls")
     site.run("nodeattrib n2,n5 secret.hardwaremanagementpassword=mistyped")
-    wait_finding(mgt1.agent, "nodes_failing", "mgt2", CONSOLES)
+    wait_finding(mgt1.agent, "nodes_failing", "mgt2", deadline=EVENTUALLY)
     for end in (mgt2.agent.term, mgt2.agent.kill):
         end()
         mgt2.agent.start()
@@ -160,7 +162,7 @@ def test_a_wrong_password_is_reported_across_restarts_until_it_is_corrected(new_
     holds_for(lambda: findings(mgt2.agent, "nodes_failing", "mgt2"), 40, "the finding stays")
     assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
     site.run(f"nodeattrib n2,n5 secret.hardwaremanagementpassword={BMC_PASSWORD}")
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=60)
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=RECHECK)
 
 
 @pytest.mark.confluent
@@ -184,20 +186,21 @@ def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
     site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"})
     mgt1, mgt2, mgt3 = site.servers
     # A console whose log is removed stays connected.
-    wait_until(lambda: "collective_consoles 2" in metrics(mgt1), 30, "mgt1 to know its consoles")
+    wait_until(lambda: "collective_consoles 2" in metrics(mgt1), "mgt1 to know its consoles")
     for path in (mgt1.logs / "consoles").iterdir():
         path.unlink()
     mgt3.process("confluent").kill()
     with results.without_bmcs(site, mgt2), results.without_bmcs(site, mgt3):
         killed = max(path.stat().st_mtime for path in (mgt3.logs / "consoles").iterdir())
-        wait_until(lambda: time.time() > killed + 1, 5, "the next second of the logs")
+        wait_until(lambda: time.time() > killed + 1, "the next second of the logs")
         mgt3.start("confluent")
         for server in mgt2, mgt3:
-            assert wait_finding(mgt1.agent, "nodes_failing", server.title, CONSOLES)["text"].endswith("disconnected")
+            failing = wait_finding(mgt1.agent, "nodes_failing", server.title, deadline=EVENTUALLY)
+            assert failing["text"].endswith("disconnected")
             assert ": 2 of 2 consoles are not" in wait_finding(mgt1.agent, "consoles_down", server.title)["text"]
             assert {"collective_consoles_down 2", "collective_bmcs_tried 0"} <= metrics(server)
         assert findings(mgt1.agent, "nodes_failing", "mgt1") == []
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=CONSOLES)
+    wait_no_finding(mgt1.agent, "nodes_failing", deadline=EVENTUALLY)
 
 
 @pytest.mark.confluent
@@ -212,13 +215,14 @@ def test_a_full_log_disk_is_reported_and_gets_no_confluent_killed(new_site):
     assert findings(mgt3.agent, "outage") == []
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2):
         for server in mgt1, mgt2:
-            assert " full" in wait_finding(mgt3.agent, "outage", server.title, 60)["text"]
-        wait_until(lambda: managed(site, mgt3) == results.NODES, 90, "the nodes to move")
-    wait_no_finding(mgt3.agent, "log_disk", deadline=60)
+            assert " full" in wait_finding(mgt3.agent, "outage", server.title, deadline=EVENTUALLY)["text"]
+        wait_until(lambda: managed(site, mgt3) == results.NODES, "the nodes to move")
+    wait_no_finding(mgt3.agent, "log_disk", deadline=EVENTUALLY)
     for server in mgt1, mgt2:
         # After a write that has failed, confluent 3 goes on refusing all requests.
         if "Filesystem full" not in str(server.ask("retrieve", "/nodes/")):
-            assert "restart confluent" in wait_finding(mgt3.agent, "logs_stopped", server.title, 60)["remedy"]
+            assert "restart confluent" in wait_finding(mgt3.agent, "logs_stopped", server.title,
+                                                       deadline=EVENTUALLY)["remedy"]
         else:
             wait_finding(mgt3.agent, "outage", server.title)
     shipped.supervise(site, RESTART_DELAY)
@@ -237,8 +241,8 @@ def test_if_all_log_disks_are_full_confluent_keeps_its_nodes_and_consoles(new_si
                          status={"listen": f"127.0.0.1:{free_port()}"})
     mgt1, mgt2, mgt3 = site.servers
     with results.full_log_disk(mgt1), results.full_log_disk(mgt2), results.full_log_disk(mgt3):
-        wait_until(lambda: len(findings(mgt1.agent, "outage")) == 3, 60, "three outages")
-        wait_until(lambda: mgt1.version >= "4" or refuses(), 60, "confluent 3 to notice")
+        wait_until(lambda: len(findings(mgt1.agent, "outage")) == 3, "three outages")
+        wait_until(lambda: mgt1.version >= "4" or refuses(), "confluent 3 to notice")
         site.run("nodeattrib n1 info.note=changed")
         shipped.supervise(site, 15)
         assert all(("ok" in get(one, "/health")) == (one.version >= "4") for one in (mgt1, mgt2))
@@ -261,9 +265,9 @@ def test_consoles_that_never_connect_count_on_an_old_confluent(new_site):
     os.utime(mgt1.socket, (time.time() - 86400,) * 2)
     with results.without_bmcs(site, mgt1):
         site.run("nodedefine new[1:3] bmc={node}-bmc collective.manager=mgt1")
-        wait_until(lambda: "collective_consoles_down 2" in metrics(mgt1), CONSOLES, "the two known consoles")
+        wait_until(lambda: "collective_consoles_down 2" in metrics(mgt1), "the two known consoles")
         site.run("nodeattrib new[1:3] console.method=ipmi")
-        wait_until(lambda: "collective_consoles_down 5" in metrics(mgt1), CONSOLES, "the new consoles")
+        wait_until(lambda: "collective_consoles_down 5" in metrics(mgt1), "the new consoles")
 
 
 @pytest.mark.parametrize("size", [1, 2])
@@ -306,9 +310,9 @@ def test_consoles_that_a_bridge_of_0_5_0_has_sent_to_the_default_folder_count(ne
         site.confluents.serial.print(word)
         return word in mgt1.agent.collective("console-log", "n1").out
 
-    wait_until(lambda: log_has("before"), CONSOLES, "the line", every=1)
+    wait_until(lambda: log_has("before"), "the line", every=1)
     assert b"before" in (mgt1.confluent.logs / "consoles/n1").read_bytes()
-    wait_until(lambda: "collective_consoles 1" in metrics(mgt1), 60, "mgt1 to know its console")
+    wait_until(lambda: "collective_consoles 1" in metrics(mgt1), "mgt1 to know its console")
     assert "collective_consoles_down 0" in metrics(mgt1)
     mgt1.helper_program = mgt1.agent.program
     for name in ("confluent", "bridge"):
@@ -316,6 +320,6 @@ def test_consoles_that_a_bridge_of_0_5_0_has_sent_to_the_default_folder_count(ne
     mgt1.revive()
     site.serving()
     site.run("nodeattrib n1 collective.manager=mgt1")
-    wait_until(lambda: log_has("after"), CONSOLES, "the line", every=1)
+    wait_until(lambda: log_has("after"), "the line", every=1)
     assert b"after" in (mgt1.confluent.logs / "moved/consoles/n1").read_bytes()
     assert re.search("before.*after", mgt1.agent.collective("console-log", "n1").out, re.S)

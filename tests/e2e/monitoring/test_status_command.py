@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.standin import StandIn
 from harness.terminal import on_terminal, read_until
 from harness.wait import wait_until
@@ -37,7 +37,7 @@ def allows(asked, *names):
         answer = asked.collective("status", "--can-stop", *names)
         assert answer.rc == 0, answer
         return answer.out
-    return wait_until(allowed, 60, f"leave to stop {names}", every=0.2)
+    return wait_until(allowed, f"leave to stop {names}", every=0.2)
 
 
 def screen(member, pattern):
@@ -45,7 +45,7 @@ def screen(member, pattern):
         answer = member.collective("status")
         assert answer.rc == 0 and re.search(pattern, answer.out), answer
         return answer.out
-    return wait_until(shown, 60, f"{pattern} on the screen", every=0.2)
+    return wait_until(shown, f"{pattern} on the screen", every=0.2)
 
 
 def at_terminal(member, **env):
@@ -90,7 +90,7 @@ def test_three_servers_say_which_may_be_stopped(new_site):
     mgt3.power_off()
     assert can_stop(mgt1, "mgt2") and mgt1.raw_show()["offline"] == []
     wait_until(lambda: f"{NO_QUORUM} (mgt3 is down)" in mgt1.collective("status", "--can-stop", "mgt2").out,
-               15, "the reason")
+               "the reason")
     allows(mgt1, "mgt3")
 
 
@@ -104,7 +104,7 @@ def test_an_external_etcd_counts_where_it_has_the_name_of_a_member(world3):
     first.run(f"nodedefine n1 collective.manager={name} collective.managercandidates={name},mgt2")
     assert "quorum would hold with 2 of 3 voters" in allows(first, name)
     world3.cluster.members[2].kill()
-    wait_until(lambda: can_stop(first, name) == ["quorum"], 30, "the loss of an etcd member to count")
+    wait_until(lambda: can_stop(first, name) == ["quorum"], "the loss of an etcd member to count")
     assert "the external etcd has no voter there" in allows(first, "mgt2")
     mgt2.kill()
     assert can_stop(first, name) == ["quorum", "orphaned", "no_member", "not_ready"]
@@ -122,11 +122,11 @@ def test_nodes_must_not_go_to_a_member_whose_confluent_has_not_started(world):
         assert mgt2.join(mgt1, token).rc == 0
         mgt2.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt2")
         mgt1.run("nodedefine n2 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
-        wait_until(lambda: "n1" in program.nodes(), 30, "the program to be fed")
+        wait_until(lambda: "n1" in program.nodes(), "the program to be fed")
         allows(mgt1, "mgt1")
         program.process.kill()
         mgt2.restart()
-        wait_until(lambda: can_stop(mgt1, "mgt1") == can_stop(mgt2, "mgt1") == ["hardware"], 30, "both to refuse")
+        wait_until(lambda: can_stop(mgt1, "mgt1") == can_stop(mgt2, "mgt1") == ["hardware"], "both to refuse")
         os.unlink(path)
         program = StandIn(path)
         allows(mgt1, "mgt1")
@@ -144,7 +144,7 @@ def test_a_script_reboots_three_servers_in_turn(new_site, fleet):
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as script:
         try:
             for member in members:
-                assert read_until(script.stdout.fileno(), b"\n", 90).decode() == f"reboot {member.title}\n"
+                assert read_until(script.stdout.fileno(), b"\n").decode() == f"reboot {member.title}\n"
                 others = [other for other in members if other is not member]
                 assert all(other.is_active() and other.etcd.running for other in others)
                 member.power_off()
@@ -153,7 +153,7 @@ def test_a_script_reboots_three_servers_in_turn(new_site, fleet):
                 if member is members[0]:
                     assert_degraded(*others)
                 member.power_on(wait=member is members[-1])
-            assert script.wait(10) == 0
+            assert script.wait(EVENTUALLY) == 0
         finally:
             script.kill()
     with open(os.path.join(site.folder, "answers"), encoding="utf-8") as answers:

@@ -2,18 +2,19 @@
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.findings import wait_finding
 from harness.hosting import BuiltIn
 from harness.networks import Namespaces
 from harness.wait import wait_until
 
 
-def wait_tolerated(member, servers, summary=None, deadline=60):
+def wait_tolerated(member, servers, summary=None):
     def shown():
         status = member.ask("status")
         assert status["tolerated"] == servers and summary in (None, status["summary"]), status
         return status
-    return wait_until(shown, deadline, f"{member.title} to tolerate {servers}", every=0.3)
+    return wait_until(shown, f"{member.title} to tolerate {servers}", every=0.3)
 
 
 def can_stop(member, names):
@@ -23,7 +24,7 @@ def can_stop(member, names):
 
 
 def wait_yes(member, names):
-    wait_until(lambda: can_stop(member, names).rc == 0, 60, f"a yes for {names}", every=0.3)
+    wait_until(lambda: can_stop(member, names).rc == 0, f"a yes for {names}", every=0.3)
 
 
 def etcd_state(member, name):
@@ -48,7 +49,7 @@ def test_the_server_between_two_that_do_not_reach_each_other_must_stay(new_site)
     wait_tolerated(mgt1, 1)
     lab.wire.one_way([mgt2.host], [mgt3.host], down=True)
     assert can_stop(mgt1, "mgt1").rc == 1
-    wait_until(lambda: "2 voters that reach each other are needed" in can_stop(mgt1, "mgt1").out, 60, "the reason")
+    wait_until(lambda: "2 voters that reach each other are needed" in can_stop(mgt1, "mgt1").out, "the reason")
     wait_yes(mgt1, "mgt2")
     wait_tolerated(mgt1, 0, "it can lose no further server")
     assert "quorum would be lost" in mgt1.collective("plan", "--without", "mgt1").out
@@ -91,13 +92,13 @@ def test_a_member_that_gets_only_small_packets_is_not_in_sync(new_site, voter):
     mgt1.run("nodedefine n1-n30 info.note=" + "x" * 200)
     assert can_stop(mgt1, other.title).rc == 1
     if voter:
-        wait_until(lambda: etcd_state(mgt1, victim.title) != "in sync", 30, "the voter to be out of sync")
+        wait_until(lambda: etcd_state(mgt1, victim.title) != "in sync", "the voter to be out of sync")
     else:
-        wait_finding(mgt1, "unknown", about=victim.title, deadline=90)
+        wait_finding(mgt1, "unknown", about=victim.title, deadline=EVENTUALLY)
     assert wait_tolerated(mgt1, 0)["verdict"] != "ok"
     print(mgt1.collective("status").out)
     lab.wire.heal()
-    wait_tolerated(mgt1, 1, deadline=120)
+    wait_tolerated(mgt1, 1)
     wait_yes(mgt1, other.title)
 
 
@@ -110,9 +111,9 @@ def test_the_absence_of_a_server_is_no_broken_link_when_it_returns(new_site):
     mgt3.stop()
     mgt3.etcd.process.stop()
     for member in (mgt1, mgt2):
-        member.process.wait_for_line("the database is not being replicated to mgt3", 60)
-        member.process.wait_for_line("mgt3 is offline", 60)
-    wait_until(lambda: "unreached" not in str(etcd.list(shared)), 60, "the members to explain it by the absence")
+        member.process.wait_for_line("the database is not being replicated to mgt3")
+        member.process.wait_for_line("mgt3 is offline")
+    wait_until(lambda: "unreached" not in str(etcd.list(shared)), "the members to explain it by the absence")
     before = etcd.revision()
     # after a start its agent might be back before its etcd, and the report would be true
     mgt3.etcd.process.cont()
@@ -136,7 +137,7 @@ def test_a_voter_that_hangs_puts_no_other_out_of_sync_for_an_agent_that_starts(n
         drains.append(mgt1.collective("drain", "mgt3"))
         seen.extend(row["etcd_state"] for row in mgt1.ask("status")["members"] if row["name"] == "mgt2")
         return "in sync" in seen
-    wait_until(polled, 60, "the first poll to end")
+    wait_until(polled, "the first poll to end")
     mgt3.etcd.process.cont()
     assert "behind" not in seen
     assert not [drain for drain in drains if "not in sync" in drain.err]

@@ -19,7 +19,7 @@ def wait_check(member, status, line):
         answer = member.collective("show", "--check")
         assert answer.rc == status and re.fullmatch(f"COLLECTIVE {line}\n", answer.out), answer
         return True
-    wait_until(printed, 30, f"{member.title} to print {line}", every=0.1)
+    wait_until(printed, f"{member.title} to print {line}", every=0.1)
 
 
 def silence(member, ids):
@@ -56,7 +56,7 @@ def test_nodes_without_a_manager_are_not_ok_unless_that_is_accepted(pair):
     assert wait_finding(mgt2, "unmanaged")["silenced"] and mgt2.collective("show").err == ""
     silence(mgt2, "unmanged")
     error = "unknown finding 'unmanged' (did you mean 'unmanaged'?)"
-    mgt2.process.wait_for_line("unknown finding", 10)
+    mgt2.process.wait_for_line("unknown finding")
     tested = subprocess.run([mgt2.program, "-t", "-c", mgt2.config_file], capture_output=True, text=True, check=False)
     assert tested.returncode == 1 and "status.silence" in tested.stderr and error in tested.stderr, tested
     silence(mgt2, "")
@@ -88,7 +88,7 @@ def ids_when(member, holds):
     def answered():
         status = member.ask("status")
         return holds(status["members"][1]) and status
-    return {row["id"] for row in wait_until(answered, 30, "mgt2 to change", every=0.02)["findings"]}
+    return {row["id"] for row in wait_until(answered, "mgt2 to change", every=0.02)["findings"]}
 
 
 @pytest.mark.smoke
@@ -111,7 +111,7 @@ def test_a_member_answers_for_the_others(pair):
     mgt2.cont()
     wait_finding(mgt1, "cache", about="mgt2")
     os.unlink(saved)
-    wait_until(lambda: not world.etcd.get(key), 30, "the key to go with the finding")
+    wait_until(lambda: not world.etcd.get(key), "the key to go with the finding")
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -140,14 +140,14 @@ def test_three_servers_lose_one_and_then_another(new_site):
     assert (status["verdict"], status["tolerated"]) == ("degraded", 0)
     assert status["summary"] == "it can lose no further server"
     assert (row["state"], row["etcd_role"], row["etcd_state"]) == ("offline", "voter", "down") and row["since"]
-    mgt2.process.wait_for_line("the database is not being replicated to mgt3", 30)
+    mgt2.process.wait_for_line("the database is not being replicated to mgt3")
     wait_check(mgt2, 1, "WARNING - " + offline["text"])
 
     with open(os.path.join(mgt1.state_dir, "copy", "saved-20261223-125803-r5120"), "w", encoding="utf-8") as saved:
         wait_finding(mgt2, "cache", about="mgt1")
     mgt1.power_off()
     os.unlink(saved.name)
-    wait_until(lambda: "start mgt1 or mgt3, or fix the network" in wait_finding(mgt2, "quorum")["text"], 30, "names")
+    wait_until(lambda: "start mgt1 or mgt3, or fix the network" in wait_finding(mgt2, "quorum")["text"], "names")
     assert "Start" not in wait_finding(mgt2, "quorum")["remedy"]
     assert [row["state"] for row in rows(mgt2).values()] == ["unknown", "active", "offline"]
     assert wait_finding(mgt2, "cache")["text"].endswith("(as last known)")
@@ -163,7 +163,7 @@ def test_three_servers_lose_one_and_then_another(new_site):
 def test_two_servers_are_ok_while_the_learner_answers(new_site):
     mgt1, mgt2 = new_site(confluent=None).grown(2)
     line = "OK - mgt1 leads, 2 members are active; it is not redundant, because that takes a third server"
-    wait_until(lambda: rows(mgt1)["mgt2"]["etcd_state"] == "in sync", 30, "the learner to be polled")
+    wait_until(lambda: rows(mgt1)["mgt2"]["etcd_state"] == "in sync", "the learner to be polled")
     wait_check(mgt1, 0, line)
     etcd = mgt2.etcd.process
     etcd.signal(signal.SIGSTOP)
@@ -179,7 +179,7 @@ def test_beside_release_0_2_0(world):
     assert mgt2.join(mgt1, token).rc == 0
     assert "release 0.2.0" in wait_finding(mgt1, "unreported", about="mgt2")["text"]
     with open(os.path.join(mgt1.state_dir, "copy", "saved-20261223-125803-r5120"), "w", encoding="utf-8"):
-        key = wait_until(lambda: world.etcd.get(world.key("status/mgt1")), 30, "mgt1 to share a finding")
+        key = wait_until(lambda: world.etcd.get(world.key("status/mgt1")), "mgt1 to share a finding")
     mgt2.knows(key.mod_revision)
     assert mgt2.raw_show(True)["counters"]["odd_keys"] == 0
     # the package is upgraded before the agent is restarted

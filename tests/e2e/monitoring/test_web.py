@@ -16,6 +16,7 @@ import urllib.request
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.browser import DIRECT, Browser
 from harness.findings import wait_finding, wait_no_finding
 from harness.hardware import managed, with_programs
@@ -46,7 +47,7 @@ def get(agent, path, method="GET"):
     """(status, body)"""
     agent.check_alive()
     try:
-        with DIRECT.open(urllib.request.Request(url(agent, path), method=method), timeout=20) as answer:
+        with DIRECT.open(urllib.request.Request(url(agent, path), method=method), timeout=EVENTUALLY) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -54,7 +55,7 @@ def get(agent, path, method="GET"):
 
 def listen(agent, address="127.0.0.1"):
     reload(agent, f"{address}:{free_port()}")
-    wait_until(lambda: get(agent, "/health"), 30, f"{agent.title} to listen")
+    wait_until(lambda: get(agent, "/health"), f"{agent.title} to listen")
 
 
 def wait_health(agent, status, body):
@@ -62,7 +63,7 @@ def wait_health(agent, status, body):
         assert get(agent, "/health") == (status, body + "\n")
         assert get(agent, "/health", "OPTIONS")[0] == status
         return True
-    wait_until(answered, 60, f"/health of {agent.title} to say: {body}")
+    wait_until(answered, f"/health of {agent.title} to say: {body}")
 
 
 def metrics(agent):
@@ -79,13 +80,13 @@ def wait_metrics(agent, expected):
         found = metrics(agent)
         assert {name: found.get(name) for name in expected} == expected
         return found
-    return wait_until(reached, 60, f"the metrics of {agent.title}", every=0.1)
+    return wait_until(reached, f"the metrics of {agent.title}", every=0.1)
 
 
 def promtool(*arguments, stdin=""):
     if not shutil.which("promtool"):
         missing("not installed: prometheus")
-    done = subprocess.run(["promtool", *arguments], input=stdin, text=True, capture_output=True, timeout=120)
+    done = subprocess.run(["promtool", *arguments], input=stdin, text=True, capture_output=True, timeout=EVENTUALLY)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -158,7 +159,7 @@ def test_prometheus_scrapes_all_members(servers, tmp_path):
 
     def query(expression):
         path = "/api/v1/query?query=" + urllib.parse.quote(expression)
-        with DIRECT.open(f"http://127.0.0.1:{port}{path}", timeout=20) as answer:
+        with DIRECT.open(f"http://127.0.0.1:{port}{path}", timeout=EVENTUALLY) as answer:
             return [float(one["value"][1]) for one in json.load(answer)["data"]["result"]]
 
     prometheus = Process("prometheus", ["prometheus", f"--web.listen-address=127.0.0.1:{port}",
@@ -166,10 +167,10 @@ def test_prometheus_scrapes_all_members(servers, tmp_path):
                                         f"--config.file={tmp_path}/prometheus.yml"])
     try:
         assert servers[0].collective("pause").rc == 0
-        wait_until(lambda: query("up") == [1, 1, 1], 90, "Prometheus to scrape", every=0.2)
-        wait_until(lambda: query("sum by (instance) (collective_member_nodes)") == [6, 6, 6], 30, "the nodes", 0.2)
+        wait_until(lambda: query("up") == [1, 1, 1], "Prometheus to scrape", every=0.2)
+        wait_until(lambda: query("sum by (instance) (collective_member_nodes)") == [6, 6, 6], "the nodes", every=0.2)
         assert query("sum(collective_is_leader)") == [1]
-        wait_until(lambda: query('ALERTS{alertname="CollectiveDegraded", id="paused"}') == [1], 30, "one alert", 0.2)
+        wait_until(lambda: query('ALERTS{alertname="CollectiveDegraded", id="paused"}') == [1], "one alert", every=0.2)
     finally:
         prometheus.kill()
         assert servers[0].collective("resume").rc == 0
@@ -200,7 +201,7 @@ def test_a_member_without_its_confluent_does_not_serve_and_fails_over(world):
         wait_health(mgt3, 200, "ok")
         # A program that the agent has never reached is not missed.
         remembered = os.path.join(mgt3.config["paths"]["state_dir"], "hardware")
-        wait_until(lambda: os.path.exists(remembered), 30, "the agent to have reached the program")
+        wait_until(lambda: os.path.exists(remembered), "the agent to have reached the program")
         world.hardware["mgt3"].process.kill()
         wait_health(mgt3, 503, "confluent on this member is out of service")
         wait_metrics(mgt1, {"serving": 1, "failovers_total": 1, 'member_nodes{member="mgt3"}': 0})
@@ -217,7 +218,7 @@ def test_no_attribute_of_a_node_is_served(servers):
     mgt1.run("nodeattrib", "hidden1", "collective.managercandidates=mgt1,mgt2,hidden")
     mgt1.run("nodeattrib", "hidden2", "collective.managercandidates={hidden}")
     assert "hidden" in wait_finding(mgt1, "unknown_candidates")["text"]
-    wait_until(lambda: "hidden" in mgt1.ask("status")["summary"], 60, "the summary to quote the candidates")
+    wait_until(lambda: "hidden" in mgt1.ask("status")["summary"], "the summary to quote the candidates")
     for path in ("/status.json", "/metrics"):
         assert "hidden" not in get(mgt1, path)[1]
     assert get(mgt1, "/nodes/hidden1/attributes/all")[0] == 404
@@ -229,7 +230,7 @@ def test_the_error_of_confluent_in_a_failover_is_not_served(servers):
     mgt1, world = servers[0], servers[0].world
     world.etcd.put(world.key("history/20200101T000000.000000Z-x"), json.dumps({
         "kind": "failover", "by": "mgt1", "reason": "mgt2 can't drive hardware: a-value"}))
-    wait_until(lambda: "a-value" in mgt1.collective("history").out, 30, "the entry")
+    wait_until(lambda: "a-value" in mgt1.collective("history").out, "the entry")
     served = get(mgt1, "/status.json")[1]
     assert "a-value" not in served
     assert "mgt2 can't drive hardware" in [entry["text"] for entry in json.loads(served)["history"]]
@@ -248,11 +249,11 @@ def test_only_failures_count_and_history_has_each_going(world):
         mgt1.run("nodeattrib n1 collective.manager=mgt2")
         go()
         expected.append(f"offline: mgt2 went offline: {reason}")
-        wait_until(lambda: world.managers() == {"n1": "mgt1"}, 60, "the node to move")
+        wait_until(lambda: world.managers() == {"n1": "mgt1"}, "the node to move")
         wait_metrics(mgt1, values)
         mgt2.start()
         expected.append("returned: mgt2 is back")
-        wait_until(lambda: mgt1.history("offline", "returned") == expected, 60, f"the history to be {expected}")
+        wait_until(lambda: mgt1.history("offline", "returned") == expected, f"the history to be {expected}")
 
     def shut_down():
         mgt2.process.expected_exit = True
@@ -285,7 +286,7 @@ def test_the_listener_follows_the_configuration(servers):
     agent.config["status"] = {"listen": f"127.0.0.1:{port}"}
     with socket.create_server(("127.0.0.1", port)):
         agent.start()
-        agent.process.wait_for_line(f"cannot listen on 127.0.0.1:{port}: Address already in use; stop the program", 30)
+        agent.process.wait_for_line(f"cannot listen on 127.0.0.1:{port}: Address already in use; stop the program")
         assert f"127.0.0.1:{port}" in wait_finding(agent, "status_listen")["text"]
     wait_no_finding(agent, "status_listen")
     wait_health(agent, 503, "this server is not a member of a collective")
@@ -293,10 +294,10 @@ def test_the_listener_follows_the_configuration(servers):
     assert json.loads(get(agent, "/status.json")[1])["history"] == []
     assert metrics(agent)["serving"] == 0
     reload(agent, "localhost:80")
-    agent.process.wait_for_line("status.listen: 'localhost:80' has no IP address", 30)
+    agent.process.wait_for_line("status.listen: 'localhost:80' has no IP address")
     assert not is_refused(port)
     reload(agent, "")
-    wait_until(lambda: is_refused(port), 30, "the port to be closed")
+    wait_until(lambda: is_refused(port), "the port to be closed")
     with socket.socket(socket.AF_INET6) as probe:
         try:
             probe.bind(("::1", 0))
@@ -317,7 +318,7 @@ def wait_shown(browser, selector, pattern):
         texts = browser.texts(selector)
         assert any(re.search(pattern, text) for text in texts), texts
         return True
-    wait_until(shown, 90, f"the page to show {pattern!r} in {selector}", every=0.3)
+    wait_until(shown, f"the page to show {pattern!r} in {selector}", every=0.3)
 
 
 def check_layouts(browser, name):
@@ -357,7 +358,7 @@ def test_the_page_follows_a_failover(new_site, short_leases, browser):
         'verdict{verdict="degraded"}': 1, 'member_etcd_in_sync{member="mgt1",role="voter"}': 0,
         'finding{id="offline",level="warning",member="mgt1",silenced="false"}': 1})
     assert 0.2 <= found["failover_duration_seconds_sum"] < 90
-    snapshot = wait_until(lambda: leader.raw_show(True)["etcd_snapshot"].get("at"), 90, "the first snapshot", every=0.5)
+    snapshot = wait_until(lambda: leader.raw_show(True)["etcd_snapshot"].get("at"), "the first snapshot", every=0.5)
     wait_metrics(leader, {"snapshot_timestamp_seconds": snapshot})
 
     assert mgt3.collective("pause", "--reason", MARKUP).rc == 0
@@ -413,12 +414,12 @@ def wait_rows(agent, keys, expected):
         status = json.loads(agent.collective("status", "--json").out)
         assert [tuple(row.get(key) for key in keys.split()) for row in status["members"]] == expected, status
         return status
-    return wait_until(shown, 60, f"{expected} in the status", every=0.3)
+    return wait_until(shown, f"{expected} in the status", every=0.3)
 
 
 def wait_stored(agent):
     revision = int(agent.raw_show(True)["database"]["revision"])
-    wait_until(lambda: int(agent.raw_show(True)["database"]["copy_revision"]) >= revision, 30, "the cache on disk")
+    wait_until(lambda: int(agent.raw_show(True)["database"]["copy_revision"]) >= revision, "the cache on disk")
 
 
 @pytest.mark.takes(30)
@@ -439,15 +440,15 @@ def test_the_only_server_that_is_up_shows_what_is_last_known(new_site, short_lea
         if name == "cold-start":
             mgt1.power_off()
             mgt1.power_on(wait=False)
-            wait_until(lambda: get(mgt1, "/health"), 30, "mgt1 to listen")
+            wait_until(lambda: get(mgt1, "/health"), "mgt1 to listen")
             wait_until(lambda: [row["etcd_state"] for row in mgt1.ask("status")["members"]][1:] == ["down", "down"],
-                       60, "a verdict on etcd", every=0.3)
+                       "a verdict on etcd", every=0.3)
         status = wait_rows(mgt1, "state answers nodes draining version", [
             ("active", None, 15, False, version), ("unknown", False, 15, False, version),
             ("unknown", False, 0, True, version)])
         assert status["nodes"] == 30 and status["stale"]["age"] > 0 and status["members"][0]["etcd_state"] != "down"
         wait_finding(mgt1, "paused")
-        wait_until(lambda: "start mgt2 or mgt3" in wait_finding(mgt1, "quorum")["text"], 30, "whom to start")
+        wait_until(lambda: "start mgt2 or mgt3" in wait_finding(mgt1, "quorum")["text"], "whom to start")
         assert metrics(mgt1)['member_nodes{member="mgt2"}'] == 15
         answer = mgt1.collective("status")
         assert re.search(r"\nmgt2 .* unknown \(no answer\) .* 15 ", answer.out), answer
@@ -534,10 +535,10 @@ def test_thirty_members_of_which_eight_are_offline(world, browser):
         member.kill()
         world.end_lease(member)
     line = "8 members are offline: " + ", ".join(member.title for member in gone)
-    wait_until(lambda: mgt1.ask("status")["summary"] == line, 60, "the headline")
+    wait_until(lambda: mgt1.ask("status")["summary"] == line, "the headline")
     wait_metrics(mgt1, {"moved_nodes_total": 800, 'findings{level="warning"}': 8})
     # It may have been computed while eight members had all nodes.
-    wait_no_finding(mgt1, "rebalance_due", deadline=60)
+    wait_no_finding(mgt1, "rebalance_due", deadline=EVENTUALLY)
     assert [f["member"] for f in mgt1.ask("status")["findings"] if f["id"] == "offline"] == [m.title for m in gone]
     screen = mgt1.collective("status").out
     print(screen)

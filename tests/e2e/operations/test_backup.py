@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.backup import collective, load, save
 from harness.hosting import External
@@ -22,7 +23,7 @@ def sole(world, name, prefix):
     agent.config["etcd"]["prefix"] = prefix
     agent.start()
     agent.invite("other")
-    wait_until(agent.is_active, 10, f"{name} to be active after founding")
+    wait_until(agent.is_active, f"{name} to be active after founding")
     return agent
 
 
@@ -309,7 +310,7 @@ def test_two_thousand_nodes(source, target, folder):
         source.run(f"nodegroupdefine g{i}")
         source.run(f"nodeattrib m1 groups=g{i}")
     for writer in writers:
-        out, err = writer.communicate(timeout=60)
+        out, err = writer.communicate(timeout=EVENTUALLY)
         assert writer.returncode == 0, err
         assert out.startswith("dumped 2003 nodes and "), out
     for i in range(2):
@@ -380,15 +381,15 @@ def test_a_client_that_goes_away(source, target):
     """A dump ends, a restore that was begun is completed."""
     source.run("nodedefine m1-m2000 groups=rack1 custom.filling=" + 400 * "x")
     for _ in range(3):
-        with source.session(timeout=30) as session:
+        with source.session(timeout=EVENTUALLY) as session:
             session.send({"collective": {"operation": "dump"}})
             session.receive()
     entries = [{"name": f"m{i:04}", "entry": {}} for i in range(500)]
     session = restore_step(target, "begin")["session"]
     restore_step(target, "add", session=session, kind="node", objects=entries)
-    with target.session(timeout=30) as client:
+    with target.session(timeout=EVENTUALLY) as client:
         client.send({"collective": {"operation": "restore", "step": "commit", "session": session}})
-    wait_until(lambda: len(target.run("nodelist").split()) == 500, 30, "all to be restored")
+    wait_until(lambda: len(target.run("nodelist").split()) == 500, "all to be restored")
     assert "n1" in source.run("nodelist").split()
 
 
@@ -398,8 +399,7 @@ def test_after_the_collective_key_has_changed(source, folder, tmp_path):
     collective(source, "dump", folder, "--unprotected")
     collective(source, "dump", bare, "--skipkeys")
     collective(source, "rekey")
-    wait_until(lambda: source.ask("rekey", query=True)["stage"] == "idle", 20,
-               "the change of the key to be over")
+    wait_until(lambda: source.ask("rekey", query=True)["stage"] == "idle", "the change of the key to be over")
     collective(source, "restore", bare, "--replace")
     os.remove(source.path("cfg/snapshot-keys.json"))
     got = collective(source, "restore", bare, "--replace", rc=1)

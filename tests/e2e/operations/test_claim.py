@@ -5,6 +5,7 @@ import threading
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.wait import wait_until
 from harness.wire import Session
 
@@ -16,7 +17,7 @@ def manager(world, node):
 
 def frames(agent, **message):
     """All objects of an answer, the last one included."""
-    with Session(agent.socket, 30) as session:
+    with Session(agent.socket, EVENTUALLY) as session:
         session.send({"collective": message})
         found = []
         while True:
@@ -67,8 +68,7 @@ def test_a_member_that_is_no_candidate_is_refused(pair):
     assert (answer.rc, answer.out) == (1, ""), answer
     assert answer.err == "chosen1: mgt1 is not among its candidates (mgt2,mgt9)\n"
     assert manager(world, "chosen1") is None
-    wait_until(lambda: two.collective("nodes", "--unmanaged").out.count("chosen1"), 5,
-               "the other to see the node")
+    wait_until(lambda: two.collective("nodes", "--unmanaged").out.count("chosen1"), "the other to see the node")
     assert two.collective("claim", "chosen1").out == "chosen1: claimed by mgt2\n"
 
 
@@ -85,8 +85,7 @@ def test_two_members_that_claim_at_once_share_the_nodes(pair):
     one, two = pair
     world = one.world
     one.run("nodedefine race1-race200")
-    wait_until(lambda: two.collective("nodes", "--unmanaged").out.count("race") == 200, 10,
-               "the other to see the nodes")
+    wait_until(lambda: two.collective("nodes", "--unmanaged").out.count("race") == 200, "the other to see the nodes")
     answers = {}
 
     def claim(member):
@@ -124,7 +123,7 @@ def test_nodes_tells_who_manages_what(pair):
     one.run("nodedefine who1-who3 collective.manager=mgt2")
     one.run("nodedefine who4 collective.manager=stranger")
     one.run("nodedefine who5")
-    wait_until(lambda: "who5" in two.collective("nodes", "--unmanaged").out, 5, "it to be seen")
+    wait_until(lambda: "who5" in two.collective("nodes", "--unmanaged").out, "it to be seen")
     for member in (one, two):
         listed = member.collective("nodes")
         assert (listed.rc, listed.err) == (0, ""), listed

@@ -9,10 +9,10 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import AGENT
 from harness.backup import collective, load, save
 from harness.confluent import PLACES, is_older_than
-from harness.following import DEADLINE
 from harness.hosting import External
 from harness.paths import E2E
 from harness.wait import wait_until
@@ -227,7 +227,7 @@ def test_a_dry_run_without_a_collective_has_the_notes_of_the_agent():
     requests = [{"step": "begin", "confluent": True, "without_secrets": True, "keys": load(dump, "keys.json")},
                 {"step": "add", "kind": "node", "objects": [{"name": "n3", "entry": load(dump)["nodes"]["n3"]}]}]
     done = subprocess.run([AGENT, "--try-restore"], input=json.dumps(requests), capture_output=True, text=True,
-                          timeout=60, check=True)
+                          timeout=EVENTUALLY, check=True)
     notes = json.loads(done.stdout)["notes"]
     assert notes[-1].startswith("node n3: there is no group dyn in the backup")
     assert any(note.startswith("node n3: secret.hardwaremanagementpassword is stored, but") for note in notes)
@@ -250,7 +250,7 @@ def test_a_following_confluent_takes_what_was_imported(new_site, each_etcd, fold
         assert set(state["nodes"]) >= {"n1", "n2", "n3", "sw_1", "sw_1-2", "_spare", "z1"}
         return True
 
-    wait_until(has_all, DEADLINE, "confluent to have the nodes and accounts")
+    wait_until(has_all, "confluent to have the nodes and accounts")
     server.has("n1", "deployment.lock", None if is_older_than(3, 14) else "locked")
     server.has("n1", "type", "generic")
     server.has("n2", "net.ib0_1.ipv4_address", "10.1.0.2")

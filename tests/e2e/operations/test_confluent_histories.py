@@ -145,7 +145,7 @@ def test_enable_keeps_each_group_and_each_value(server):
             return session.ask(*request)
 
     server.type("systemctl enable --now confluent")
-    wait_until(lambda: ask("retrieve", "/version"), 120, "confluent to answer", every=0.5)
+    wait_until(lambda: ask("retrieve", "/version"), "confluent to answer", every=0.5)
     play(ask, 30)
     # In confluent s1 or s2 keeps the password of its former group, and t1 or t2 does not get that of its new one.
     for line in ("nodegroupdefine old bmcpass=old", "nodedefine s1-s3 groups=old", "nodegroupattrib old nodes=s3",
@@ -181,7 +181,7 @@ def test_a_dump_of_the_installed_confluent(member, confluent, tmp_path):
         confluent.run("confluentdbutil", "-u", "dump", folder)
         return all("info.note" in load(folder)["nodes"].get(f"n{number}", {}) for number in range(1, 7))
 
-    wait_until(is_on_disk, 60, "confluent to write its database")
+    wait_until(is_on_disk, "confluent to write its database")
     save(folder, answers(confluent.ask), "answers.json")
     if RECORD_TO:
         shutil.copytree(folder, f"{RECORD_TO}-histories", dirs_exist_ok=True)

@@ -9,7 +9,6 @@ import shutil
 import pytest
 
 from harness.backup import collective, load
-from harness.following import DEADLINE
 from harness.hosting import External
 from harness.paths import E2E
 from harness.wait import wait_until
@@ -95,7 +94,7 @@ def test_a_dump_of_the_installed_confluent(new_site, tmp_path, kind):
             return "collective.manager" in node and "suspended" not in str(node) and "alice" in load(folder)["users"]
         return "suspended" in str(node) and "crypted.selfapikey" in node
 
-    wait_until(is_on_disk, DEADLINE, "confluent to write its view", every=1)
+    wait_until(is_on_disk, "confluent to write its view", every=1)
     if RECORD_TO:
         shutil.copytree(folder, f"{RECORD_TO}-{kind}", dirs_exist_ok=True)
     site.heal()

@@ -59,11 +59,11 @@ def test_members_nodes_and_restores(world, tmp_path):
     assert mgt2.collective("pause").rc == 0
     mgt3.kill()
     world.end_lease(mgt3)
-    wait_until(lambda: mgt2.collective("delete", "mgt3").rc == 0, 20, "mgt3 to be deleted")
+    wait_until(lambda: mgt2.collective("delete", "mgt3").rc == 0, "mgt3 to be deleted")
     assert mgt2.collective("resume").rc == 0
     deleted = "mgt3 was deleted by root on mgt2"
     moved = f"failover: mgt3 -> mgt1 3 nodes by leader on mgt1: {deleted}"
-    assert wait_until(lambda: mgt2.history("failover"), 30, "its nodes to be moved") == [moved]
+    assert wait_until(lambda: mgt2.history("failover"), "its nodes to be moved") == [moved]
     assert [line for line in mgt2.history(args=("--member", "mgt3"))[2:] if not line.startswith("offline: ")] == [
         f"deleted: {deleted}", moved]
     assert mgt2.collective("history", "--member", "mgt3", "-n", "1").out.count("\n") == 1
@@ -73,7 +73,7 @@ def test_members_nodes_and_restores(world, tmp_path):
     assert mgt2.history("restored") == [
         f"restored: {restored}: from a backup, mode merge; restored 3 nodes and 0 groups: n[1:3]: collective.manager"]
     wait_until(lambda: mgt1.history("failover") == [moved, f"{moved}; the nodes were assigned when {restored}"],
-               30, "the restored nodes to be moved")
+               "the restored nodes to be moved")
     stored = "".join(key.value for folder in ("changes/", "removals/") for key in world.etcd.list(world.key(folder)))
     assert not any(secret in stored for secret in ["hunter2", *world.tokens])
 
@@ -89,7 +89,7 @@ def test_a_leader_of_release_0_2_0_is_not_disturbed(world):
     world.add(new, "mgt3")
     fill(world, 990)
     remove_singly(new, 30)
-    wait_until(lambda: len(world.etcd.list(world.key("removals/"))) == 1000, 20, "mgt2 to delete the oldest")
+    wait_until(lambda: len(world.etcd.list(world.key("removals/"))) == 1000, "mgt2 to delete the oldest")
     assert new.history("removed")[-1] == "removed: 1 node (f30) was removed by root on mgt2"
     assert len(new.history("leader", "invited", "joined")) == 3
     assert old.history() == new.history("leader")

@@ -26,7 +26,7 @@ def test_what_a_deletion_and_a_new_key_leave_to_do(world):
     assert mgt1.collective("drain", "mgt3").rc == 0
     mgt3.term()
     world.end_lease(mgt3)
-    wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], 10, "mgt3 to be offline")
+    wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], "mgt3 to be offline")
     assert "mgt3 stays without nodes: it is offline" in warnings(mgt1.collective("rebalance", "--unmanaged"))
     assert ",n[2:18:2] (11 nodes)" in mgt1.collective("nodes").out
 
@@ -62,7 +62,7 @@ def test_the_command_after_a_deletion_has_all_nodes_of_an_irregular_list(world):
     mgt1.run("nodedefine", nodes, "collective.managercandidates=mgt1,mgt2")
     mgt2.term()
     world.end_lease(mgt2)
-    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], 10, "mgt2 to be offline")
+    wait_until(lambda: "mgt2" in mgt1.raw_show()["offline"], "mgt2 to be offline")
     said = warnings(mgt1.collective("delete", "mgt2"))[0]
     mgt1.run(*shlex.split(said.split("run: ")[1]))
     assert mgt1.run("nodeattrib everything collective.managercandidates").count(": mgt1\n") == 120

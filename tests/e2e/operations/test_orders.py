@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import run_command
 from harness.etcd import SMALL
 from harness.hosting import External
@@ -31,7 +32,7 @@ def kinds(member):
 def founded(world):
     """A member that leads and knows that from history."""
     member, _token = world.found()
-    wait_until(lambda: kinds(member) == ["leader"], 5, "the first election to be told")
+    wait_until(lambda: kinds(member) == ["leader"], "the first election to be told")
     return member
 
 
@@ -42,7 +43,7 @@ def test_a_pause_is_told_by_every_member_until_it_ends(world):
     assert (answer.rc, answer.out, answer.err) == (0, "Automatic moves are paused\n", ""), answer
     banner = (rf"Automatic moves are paused \(since {WHEN} [+-]\d{{4}} by root on mgt1: "
               r"the switch of row 3 is replaced\)\n")
-    wait_until(lambda: "paused" in mgt2.raw_show(), 5, "mgt2 to know it")
+    wait_until(lambda: "paused" in mgt2.raw_show(), "mgt2 to know it")
     for args in [("show",), ("show", "--json"), ("show", "-v"), ("history",), ("rekey", "--status"),
                  ("invite", "--list")]:
         answer = mgt2.collective(*args)
@@ -65,7 +66,7 @@ def test_a_pause_is_told_by_every_member_until_it_ends(world):
     assert world.etcd.get(world.key("pause")) is None
     answer = mgt2.collective("resume")
     assert (answer.rc, answer.err) == (1, "automatic moves are not paused\n"), answer
-    wait_until(lambda: "paused" not in mgt1.raw_show(), 5, "mgt1 to know it")
+    wait_until(lambda: "paused" not in mgt1.raw_show(), "mgt1 to know it")
     assert mgt1.collective("show").err == ""
     told = history(mgt1)
     assert [e["kind"] for e in told] == ["leader", "paused", "resumed"]
@@ -75,16 +76,16 @@ def test_a_pause_is_told_by_every_member_until_it_ends(world):
 def test_of_two_who_pause_at_once_one_is_told_so(world):
     members = world.collective(2)
     running = [m.spawn("pause", "--reason", m.title) for m in members]
-    results = [process.communicate(timeout=30) for process in running]
+    results = [process.communicate(timeout=EVENTUALLY) for process in running]
     codes = sorted(process.returncode for process in running)
     assert codes == [0, 1], results
-    wait_until(lambda: kinds(members[0]).count("paused") == 1, 10, "one pause to be told")
+    wait_until(lambda: kinds(members[0]).count("paused") == 1, "one pause to be told")
 
 
 def test_a_pause_by_hand_counts_whatever_it_says(world):
     mgt1 = founded(world)
     world.etcd.put(world.key("pause"), "enough!")
-    wait_until(lambda: "paused" in mgt1.raw_show(), 5, "the pause to be seen")
+    wait_until(lambda: "paused" in mgt1.raw_show(), "the pause to be seen")
     answer = mgt1.collective("show")
     assert answer.err == ("Automatic moves are paused (by an administrator)\n"
                           "1 key in etcd can't be used (journalctl -u collectived)\n")
@@ -97,9 +98,9 @@ def test_a_pause_by_hand_counts_whatever_it_says(world):
 @pytest.mark.usefixtures("short_leases")
 def test_every_change_of_leader_is_in_history(world):
     mgt1, mgt2 = world.collective(2)
-    wait_until(lambda: leads(world, mgt1), 5, "mgt1 to lead")
+    wait_until(lambda: leads(world, mgt1), "mgt1 to lead")
     assert mgt1.collective("resign").rc == 0
-    wait_until(lambda: len(history(mgt2)) == 3, 5, "the handover to be told")
+    wait_until(lambda: len(history(mgt2)) == 3, "the handover to be told")
     first, resigned, second = history(mgt2)
     assert (first["kind"], first["to"], first["reason"]) == ("leader", "mgt1", "nobody led yet")
     assert (resigned["kind"], resigned["from"]) == ("resign", "mgt1")
@@ -108,13 +109,13 @@ def test_every_change_of_leader_is_in_history(world):
     assert second["revision"] == str(world.leader_key().create_revision)
     assert resigned["fence"] == first["revision"]
     mgt2.kill()
-    wait_until(lambda: leads(world, mgt1), 12, "mgt1 to lead")
-    wait_until(lambda: len(history(mgt1)) == 4, 5, "that to be told")
+    wait_until(lambda: leads(world, mgt1), "mgt1 to lead")
+    wait_until(lambda: len(history(mgt1)) == 4, "that to be told")
     assert history(mgt1)[3]["reason"] == "the lease of mgt2 ended"
     world.etcd.delete(world.key("leader"))
-    wait_until(lambda: len(history(mgt1)) == 5, 10, "the next election to be told")
+    wait_until(lambda: len(history(mgt1)) == 5, "the next election to be told")
     assert history(mgt1)[4]["reason"] == "somebody removed the key of mgt1"
-    wait_until(lambda: mgt1.history("offline") == ["offline: mgt2 went offline: its lease ended"], 5, "the going of mgt2")
+    wait_until(lambda: mgt1.history("offline") == ["offline: mgt2 went offline: its lease ended"], "the going of mgt2")
     lines = mgt1.collective("history", "-n", "3").out.splitlines()
     assert re.fullmatch(rf"{WHEN}  rev +\d+  leader   mgt2 -> mgt1: the lease of mgt2 ended",
                         lines[0]), lines
@@ -132,7 +133,7 @@ def test_entries_of_one_batch_are_one_line(world):
         world.etcd.put(world.key(f"history/20261122T075037.{number}Z-x"),
                        json.dumps(dict(entry, moves=moves)))
     world.etcd.put(world.key("history/20261122T075038Z-y"), '{"kind":"nonsense"}')
-    wait_until(lambda: mgt1.raw_show(True)["counters"]["odd_keys"] == 1, 5, "all of it to be seen")
+    wait_until(lambda: mgt1.raw_show(True)["counters"]["odd_keys"] == 1, "all of it to be seen")
     told = [line for line in mgt1.collective("history").out.splitlines() if "invited" not in line]
     assert len(told) == 2, told
     assert told[1].endswith("  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: "
@@ -146,7 +147,7 @@ def test_history_is_told_in_pieces_and_known_after_a_restart(world):
     for number in range(450):
         world.etcd.put(world.key(f"history/20261122T{number:06}.0Z-x"),
                        '{"kind":"resign","at":1795333837,"from":"mgt%d"}' % number)
-    wait_until(lambda: len(history(mgt1, "-n", "0")) == 451, 10, "all to be seen")
+    wait_until(lambda: len(history(mgt1, "-n", "0")) == 451, "all to be seen")
     with mgt1.session() as session:
         session.send({"collective": {"operation": "history"}})
         frames = []
@@ -156,8 +157,8 @@ def test_history_is_told_in_pieces_and_known_after_a_restart(world):
     assert sum(pieces) == 452 and max(pieces) <= 200, "fewer in one where the member is busy"
     assert len(history(mgt1)) == 50
     mgt1.restart()
-    wait_until(lambda: mgt1.raw_show()["quorum"], 10, "quorum")
-    wait_until(lambda: len(history(mgt1, "-n", "0")) >= 451, 10, "history to be known again")
+    wait_until(lambda: mgt1.raw_show()["quorum"], "quorum")
+    wait_until(lambda: len(history(mgt1, "-n", "0")) >= 451, "history to be known again")
 
 
 def test_a_leader_can_resign_when_etcd_has_no_space_for_its_entry(new_site):
@@ -167,8 +168,8 @@ def test_a_leader_can_resign_when_etcd_has_no_space_for_its_entry(new_site):
     before = len(world.etcd.list(world.key("history/")))
     mgt1.process.expected_exit = True
     mgt1.process.signal(15)
-    wait_until(lambda: not world.leader_key(), 30, "the leader key to be gone before the lease", every=0.01)
-    assert mgt1.process.wait(10) == 0
+    wait_until(lambda: not world.leader_key(), "the leader key to be gone before the lease", deadline=30, every=0.01)
+    assert mgt1.process.wait() == 0
     assert len(world.etcd.list(world.key("history/"))) == before
 
 

@@ -9,6 +9,7 @@ import threading
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hosting import External
 from harness.reader import as_reader
 from harness.wait import holds_for, wait_until
@@ -131,7 +132,7 @@ def test_what_an_administrator_gives_to_a_drained_member_moves_on(trio):
     trio.define("a1-a4", "mgt1")
     trio.ok("drain", "mgt2")
     trio.run("nodeattrib a1-a2 collective.manager=mgt2")
-    wait_until(lambda: "mgt2" not in trio.counts(), 10, "them to move on")
+    wait_until(lambda: "mgt2" not in trio.counts(), "them to move on")
     trio.ok("undrain", "mgt2")
     trio.run("nodeattrib a1-a2 collective.manager=mgt2")
     holds_for(lambda: trio.counts().get("mgt2") == 2, 1, "they stay now")
@@ -170,13 +171,13 @@ def test_a_drained_member_is_the_last_resort(world):
     mgt1.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt2,mgt3")
     mgt1.run("nodedefine n2 collective.manager=mgt3 collective.managercandidates=mgt2,mgt3")
     assert mgt1.collective("drain", "mgt3").rc == 0
-    wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 10, "mgt3 to be empty")
+    wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, "mgt3 to be empty")
     mgt2.kill()
-    wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, 20, "the last resort to be used")
+    wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, "the last resort to be used")
     wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active; for example, "
-               "node n1 (collective.manager=mgt3; " in mgt1.collective("show").err, 10, "that to be told")
+               "node n1 (collective.manager=mgt3; " in mgt1.collective("show").err, "that to be told")
     mgt2.start()
-    wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, 20, "them to leave it again")
+    wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, "them to leave it again")
     world.settled([mgt1, mgt2, mgt3])
 
 
@@ -196,7 +197,7 @@ def test_who_does_not_wait_gets_an_answer_at_once(trio):
     trio.define("a1-a30", "mgt2")
     answer = trio.ok("drain", "mgt2", "--no-wait", "--json")
     assert json.loads(answer.out)["status"] == "mgt2 is being drained: 30 nodes to move"
-    wait_until(lambda: trio.counts() == {"mgt1": 15, "mgt3": 15}, 10, "the nodes to move")
+    wait_until(lambda: trio.counts() == {"mgt1": 15, "mgt3": 15}, "the nodes to move")
 
 
 def test_a_drain_is_asked_for_at_a_member_that_does_not_lead(trio):
@@ -217,18 +218,18 @@ def test_progress_is_told_and_an_interrupt_leaves_the_order(trio):
     try:
         asked = trio.two if leader is not trio.two else trio.one
         waiting = asked.spawn("drain", "mgt2")
-        wait_until(lambda: drain_order(trio), 10, "the order to be there")
-        with Session(asked.socket, 10) as session:
+        wait_until(lambda: drain_order(trio), "the order to be there")
+        with Session(asked.socket) as session:
             session.send({"collective": {"operation": "drain", "member": "mgt2"}})
             frame = session.receive()["collective"]
             assert "error" not in frame, frame
         waiting.send_signal(signal.SIGINT)
-        _, err = waiting.communicate(timeout=10)
+        _, err = waiting.communicate(timeout=EVENTUALLY)
         assert waiting.returncode == -signal.SIGINT
     finally:
         leader.cont()
     assert drain_order(trio) is not None
-    wait_until(lambda: "mgt2" not in trio.counts(), 20, "it to be done all the same")
+    wait_until(lambda: "mgt2" not in trio.counts(), "it to be done all the same")
     assert err == "" or "the moves continue" in err, err
     trio.world.settled(trio.members)
 
@@ -240,9 +241,9 @@ def test_a_pause_ends_the_waiting_at_once_and_is_named(trio):
     leader.stop()
     try:
         waiting = others[0].spawn("drain", "mgt2")
-        wait_until(lambda: drain_order(trio), 10, "the order to be there")
+        wait_until(lambda: drain_order(trio), "the order to be there")
         trio.ok("pause", "--reason", "look first", member=others[1])
-        _, err = waiting.communicate(timeout=10)
+        _, err = waiting.communicate(timeout=EVENTUALLY)
     finally:
         leader.cont()
     assert waiting.returncode == 1
@@ -251,7 +252,7 @@ def test_a_pause_ends_the_waiting_at_once_and_is_named(trio):
                      err), err
     trio.world.settled(trio.members)
     trio.ok("resume")
-    wait_until(lambda: "mgt2" not in trio.counts(), 20, "it to be done then")
+    wait_until(lambda: "mgt2" not in trio.counts(), "it to be done then")
 
 
 def test_a_drain_that_is_taken_back_ends_the_waiting(trio):
@@ -261,9 +262,9 @@ def test_a_drain_that_is_taken_back_ends_the_waiting(trio):
     leader.stop()
     try:
         waiting = others[0].spawn("drain", "mgt2")
-        wait_until(lambda: drain_order(trio), 10, "the order to be there")
+        wait_until(lambda: drain_order(trio), "the order to be there")
         trio.world.etcd.delete(trio.world.key("drains/mgt2"))
-        out, err = waiting.communicate(timeout=20)
+        out, err = waiting.communicate(timeout=EVENTUALLY)
         assert waiting.returncode == 1 and "drain was cancelled" in err or "is drained" in out, (out, err)
     finally:
         leader.cont()
@@ -357,7 +358,7 @@ def test_nodes_without_a_manager_are_assigned(trio):
 def test_one_rebalancing_at_a_time(trio):
     trio.define("a1-a3", "mgt1")
     trio.world.etcd.put(trio.world.key("pause"), '{"by":"mgt1","actor":"root"}')
-    wait_until(lambda: "paused" in trio.one.raw_show(), 5, "the pause to be seen")
+    wait_until(lambda: "paused" in trio.one.raw_show(), "the pause to be seen")
     trio.world.etcd.put(trio.world.key("rebalance"), json.dumps(
         {"by": "mgt3", "actor": "root", "id": "0123", "max": "9", "left": "9"}))
     trio.world.etcd.delete(trio.world.key("pause"))
@@ -370,9 +371,8 @@ def test_one_rebalancing_at_a_time(trio):
         thread.join()
     for answer in answers:
         assert answer.rc == 0 or "already in progress" in answer.err or "paused" in answer.err, answer
-    wait_until(lambda: trio.counts() == {"mgt1": 1, "mgt2": 1, "mgt3": 1}, 10, "them to be even")
-    wait_until(lambda: trio.world.etcd.get(trio.world.key("rebalance")) is None, 10,
-               "the order to be gone")
+    wait_until(lambda: trio.counts() == {"mgt1": 1, "mgt2": 1, "mgt3": 1}, "them to be even")
+    wait_until(lambda: trio.world.etcd.get(trio.world.key("rebalance")) is None, "the order to be gone")
 
 
 def test_requests_that_make_no_sense_are_refused(trio):
@@ -392,7 +392,7 @@ def test_requests_that_make_no_sense_are_refused(trio):
 def asked_by_reader(member, message):
     """The first object of the answer to somebody of the group nogroup."""
     def ask():
-        with Session(member.socket, 10) as session:
+        with Session(member.socket) as session:
             return session.collective(**message)
     return as_reader(ask)
 
@@ -404,7 +404,7 @@ def test_a_reader_may_look_and_not_order(world):
     for folder in (world.folder, one.home):
         os.chmod(folder, 0o711)
     one.restart()
-    wait_until(one.is_active, 15, "it to be back")
+    wait_until(one.is_active, "it to be back")
     for message in ({"operation": "nodes"}, {"operation": "plan"},
                     {"operation": "rebalance", "dry_run": True}):
         assert "error" not in asked_by_reader(one, message), message
@@ -420,7 +420,7 @@ def test_nodes_that_nobody_will_take_over_are_told(trio):
     trio.define("a1-a2", "gone", None)
     wait_until(lambda: trio.ok("show").err == (
         "2 nodes have an inactive manager and no candidates to fail over to; for example, "
-        "node a1 (collective.manager=gone, which is not a member) (collective plan)\n"), 10, "them to be told")
+        "node a1 (collective.manager=gone, which is not a member) (collective plan)\n"), "them to be told")
     assert json.loads(trio.ok("show", "--json").out)["left_alone"] == 2
 
 

@@ -108,7 +108,7 @@ def test_a_server_is_invited_joins_and_is_deleted_twice(pair):
     assert "still active" in mgt1.collective("delete", "mgt3", "--if-needed").err
     mgt3.term()
     mgt1.world.end_lease(mgt3)
-    wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], 15, "mgt3 to be offline")
+    wait_until(lambda: "mgt3" in mgt1.raw_show()["offline"], "mgt3 to be offline")
     twice(mgt1, "delete", "mgt3", "--if-needed")
     assert mgt1.collective("delete", "mgt3").rc == 1
     mgt3.start()
@@ -127,7 +127,7 @@ def test_a_voter_is_answered_without_waiting_to_leave(new_site):
     site.wait_voters(3)
     mgt3.term()
     mgt3.start()
-    wait_until(mgt3.is_active, 30, "mgt3 to be back")
+    wait_until(mgt3.is_active, "mgt3 to be back")
     # a wait of more than two seconds would be reported on standard error
     answer = mgt3.join(mgt1, token)
     assert (answer.rc, answer.out, answer.err) == (
@@ -142,7 +142,7 @@ def test_a_voter_that_was_deleted_while_it_was_off_has_to_join_again(new_site):
     site = new_site(confluent=None)
     mgt1, _, mgt3 = site.grown(3)
     mgt3.power_off()
-    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, 60, "mgt3 to be deleted", every=0.5)
+    wait_until(lambda: mgt1.collective("delete", "mgt3").rc == 0, "mgt3 to be deleted", every=0.5)
     site.wait_voters(1, 1)
     mgt3.power_on()
     answer = mgt3.collective("join", mgt1.server, "--if-needed")

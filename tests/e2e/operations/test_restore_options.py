@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.backup import collective, load, save
 from harness.released import use_released
@@ -207,7 +208,7 @@ def test_a_terminal_is_asked_before_a_deletion(mgt1, backup):
     mgt1.run("nodedefine x1")
     terminal, other_end = os.openpty()
     done = subprocess.run([COMMAND, "-s", mgt1.socket, "restore", backup, "--replace"], stdin=other_end,
-                          capture_output=True, timeout=60, check=True)
+                          capture_output=True, timeout=EVENTUALLY, check=True)
     os.close(terminal)
     os.close(other_end)
     assert b"deleted 1 node" in done.stdout
@@ -237,7 +238,7 @@ def test_an_older_agent_restores_nothing(world, mgt1, tmp_path, release):
     for args in ((folder, "--replace", "--dry-run"), (folder, "--only", "n1"), (folder, "--merge", "--keep-managers"),
                  (config, "--merge"), (file, "--replace", "--dry-run"), (file, "--only", "n1")):
         done = subprocess.run([COMMAND, "-s", old.socket, "restore", *args], capture_output=True, text=True,
-                              timeout=60, check=False)
+                              timeout=EVENTUALLY, check=False)
         assert done.returncode == 1 and "collectived is too old" in done.stderr, done
     assert old.run("nodelist") == "mine\n"
     pid, terminal = at_terminal(old, folder, "--replace")

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.wait import holds_for, wait_until
 
@@ -45,7 +46,7 @@ def test_watch_shows_changes_as_they_happen(trio):
         assert any("Quorum: True" in line for line in first), first
     finally:
         watcher.terminate()
-        watcher.wait(5)
+        watcher.wait(EVENTUALLY)
         watcher.communicate()
 
 
@@ -80,7 +81,7 @@ def test_the_age_counts_from_the_last_answer_of_etcd(world):
     holds_for(lambda: world.etcd.revision() <= revision + 1, 7, "nothing but the pulse to be written")
     cut = time.monotonic()
     mgt1.network("blackhole")
-    wait_until(lambda: mgt1.raw_show()["quorum"] is False, 15, "quorum to be false")
+    wait_until(lambda: mgt1.raw_show()["quorum"] is False, "quorum to be false")
     age = mgt1.raw_show()["stale"]["age"]
     since = time.monotonic() - cut
     assert age < since + mgt1.ttl / 3 + 1, (age, since)
@@ -96,14 +97,14 @@ def test_a_member_that_starts_without_etcd_still_answers(world):
     assert page.rc == 0, page
     assert page.out.startswith("Quorum: False\n")
     mgt1.network("pass")
-    wait_until(mgt1.is_active, 15, "mgt1 to be active once etcd is there")
+    wait_until(mgt1.is_active, "mgt1 to be active once etcd is there")
 
 
 def test_resign_hands_leadership_on(world):
     mgt1, mgt2 = world.collective(2)
     page = mgt1.collective("resign")
     assert page.rc == 0, page
-    wait_until(lambda: world.settled([mgt1, mgt2]) is mgt2, 10, "mgt2 to lead")
+    wait_until(lambda: world.settled([mgt1, mgt2]) is mgt2, "mgt2 to lead")
     page = mgt1.collective("resign")
     assert page.rc == 1, "who does not lead can't resign"
     assert page.err
@@ -119,7 +120,7 @@ def test_the_agent_that_is_not_running_is_named(world):
 
 def test_the_socket_is_found_by_the_environment_as_upstreams_tools_do(trio):
     done = subprocess.run([COMMAND, "show"], env={"CONFLUENT_HOST": trio[0].socket},
-                          capture_output=True, text=True, timeout=10, check=False)
+                          capture_output=True, text=True, timeout=EVENTUALLY, check=False)
     assert done.returncode == 0
     assert done.stdout.startswith("Quorum: True\n")
 
@@ -140,7 +141,7 @@ def test_a_member_that_has_just_started_says_that_it_does_not_know_the_others_ye
             facts = members[2].raw_show()
             pages.append(facts)
             return facts["quorum"] and facts["leader"] and len(facts["active"]) == 2
-        wait_until(knows_all, 10, "the restarted member to know everybody", every=0.001)
+        wait_until(knows_all, "the restarted member to know everybody", every=0.001)
         for facts in pages:
             shown = {facts["leader"], *facts["active"], *facts["offline"]} - {""}
             assert len(shown) == 3 or "note" in facts, facts

@@ -140,13 +140,13 @@ def test_damaged_files_change_nothing(single, saved, tmp_path):
 def test_a_damaged_daily_snapshot_is_replaced(single):
     def daily():
         return [row["name"] for row in listed(single)["snapshots"] if row["servers"] and not row["manual"]]
-    (name,) = wait_until(daily, 60, "the daily snapshot")
+    (name,) = wait_until(daily, "the daily snapshot")
     with open(single.etcd_path("snapshots", name), "r+b") as f:
         f.seek(-100, os.SEEK_END)
         f.write(b"damage")
     assert row_of(single, name)["damaged"] == ["mgt1"]
     assert "damaged" in refused(single, "restore", name, "--merge")
-    assert wait_until(daily, 60, "another snapshot") != [name]
+    assert wait_until(daily, "another snapshot") != [name]
     assert "(checksum mismatch); replacing it" in single.text
 
 
@@ -221,7 +221,7 @@ def test_a_snapshot_from_before_two_changes_of_the_key(new_site, tmp_path):
     for _ in range(2):
         key = member.ask("rekey")["key"]
         wait_until(lambda k=key: [member.ask("rekey", query=True)[fact] for fact in ("key", "stage")] == [k, "idle"],
-                   120, "the former key to be dropped")
+                   "the former key to be dropped")
     member.restart()
     lose_all(member)
     assert collective(member, "restore", name).out == RESTORED
@@ -267,7 +267,7 @@ def test_beside_a_member_of_release_0_2_0(new_site):
     old = use_released(site.agent("mgt1", start=False, name="mgt1"), release="0.2.0").start()
     old.run(f"nodedefine n1-n3 {SECRET}=hunter2")
     daily = wait_until(lambda: [name for name in os.listdir(old.etcd_path("snapshots")) if name.startswith("mgt1@")]
-                       if os.path.isdir(old.etcd_path("snapshots")) else None, 60, "the daily snapshot")[0]
+                       if os.path.isdir(old.etcd_path("snapshots")) else None, "the daily snapshot")[0]
     with site.set_up():
         new = site.add(old, "mgt2")
     site.settled([old, new])

@@ -8,14 +8,14 @@ import time
 
 import pytest
 
-from harness import detached, released
+from harness import EVENTUALLY, detached, released
 from harness.hosting import BuiltIn
 from harness.load import GAP, TIMEOUT, Load, Refused, Writer
 from harness.wait import wait_until
 
 
 def ok(member, *words):
-    answer = member.collective(*words, timeout=200)
+    answer = member.collective(*words)
     assert answer.rc == 0, answer
     return answer
 
@@ -59,8 +59,8 @@ def test_a_server_that_fails_during_the_moves_turns_the_yes_into_a_no(new_site):
         member.knows(site.etcd.revision())
     ok(mgt2, "status", "--wait")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        asked = pool.submit(mgt2.collective, "drain", "mgt2", "--stop", "--json", timeout=200)
-        wait_until(lambda: holders(site), 60, "the stop to be written", every=0.01)
+        asked = pool.submit(mgt2.collective, "drain", "mgt2", "--stop", "--json", timeout=EVENTUALLY)
+        wait_until(lambda: holders(site), "the stop to be written", every=0.01)
         mgt3.power_off()
         answer = asked.result()
     facts = json.loads(answer.out)
@@ -133,7 +133,7 @@ def test_of_three_servers_one_holds_the_stop(new_site):
         waits = pool.submit(ok, mgt2, "status", "--wait", "--ignore", "draining")
         asks = pool.submit(ok, mgt3, "drain", "mgt3", "--stop", "--timeout", "2m")
         wait_until(lambda: "    the voter on mgt2 is not in sync (down)\n" in
-                   mgt1.collective("status", "--wait", "--timeout", "2").err, 60, "what is missing")
+                   mgt1.collective("status", "--wait", "--timeout", "2").err, "what is missing")
         assert not waits.done() and not asks.done()
         mgt2.power_on(wait=False)
         assert waits.result().out.count("voter, in sync") == 3
@@ -161,7 +161,7 @@ def test_an_older_member_keeps_a_stop_and_grants_none(world):
 
     # a deleted holder takes nobody's turn
     mgt2.term()
-    wait_until(lambda: mgt1.collective("delete", "mgt2").rc == 0, 60, "mgt2 to be deleted", every=0.5)
+    wait_until(lambda: mgt1.collective("delete", "mgt2").rc == 0, "mgt2 to be deleted", every=0.5)
     assert not stop(mgt1, "mgt3")
 
 
@@ -201,7 +201,7 @@ def test_five_servers_reboot_in_parallel_and_no_write_fails(new_site, voters):
         return member
 
     def come_back(member):
-        wait_until(member.is_active, 120, f"{member.title} to return", every=0.3)
+        wait_until(member.is_active, f"{member.title} to return", every=0.3)
         with lock:
             up.append(member)
         ok(member, "undrain", member.title)

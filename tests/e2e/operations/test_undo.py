@@ -10,6 +10,7 @@ import threading
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.agent import COMMAND
 from harness.backup import change_key, collective, load
 from harness.hosting import External, Migrating
@@ -37,7 +38,7 @@ def make_site(shared):
     """Has n1 to n4 in the groups rack1 and compute."""
     shared.etcd.delete_prefix(shared.key("nodes/"))
     shared.etcd.delete_prefix(shared.key("groups/"))
-    wait_until(lambda: shared.run("nodegrouplist") == "everything\n" and not shared.run("nodelist"), 30, "no nodes")
+    wait_until(lambda: shared.run("nodegrouplist") == "everything\n" and not shared.run("nodelist"), "no nodes")
     furnish(shared)
     return shared
 
@@ -82,7 +83,7 @@ def test_removed_nodes_come_back_at_a_terminal(site):
 
     before = keys(site)
     pid, terminal = type_at(site.agents[0], "noderemove", "compute")
-    wait_until(lambda: not site.run("nodelist"), 30, "the removal")
+    wait_until(lambda: not site.run("nodelist"), "the removal")
     revision = latest(site)
     assert finish(pid, terminal, f"To undo: collective undo {revision}".encode())[0] == 0
     for typed, status, result in ((b"\n", 1, b"Nothing was changed"), (b"Yes\n", 0, b"4 nodes are back; to redo: ")):
@@ -154,7 +155,7 @@ def test_a_rename_is_taken_back_with_what_was_changed_since(site):
 def test_a_failover_is_no_obstacle(site):
     before = keys(site)
     site.run("nodedefine n4-n5 collective.manager=lost collective.managercandidates=mgt2")
-    wait_until(lambda: site.managers() == {"n4": "mgt2", "n5": "mgt2"}, 30, "the leader to move the nodes")
+    wait_until(lambda: site.managers() == {"n4": "mgt2", "n5": "mgt2"}, "the leader to move the nodes")
     undo(site)
     assert keys(site) == before
 
@@ -223,7 +224,7 @@ def test_of_commands_that_share_a_transaction_one_is_undone(site):
         revisions = [site.etcd.get(site.key(f"nodes/{node}/info.note")).mod_revision for node in nodes]
         return next((str(one) for one in revisions if revisions.count(one) > 1), None)
 
-    revision = wait_until(shared_revision, 60, "two commands to share a transaction")
+    revision = wait_until(shared_revision, "two commands to share a transaction")
     before = keys(site)
     node = re.search(rf"{revision}\.2 \(root: (\w+)", undo(site, revision, rc=1).err)[1]
     undo(site, revision + ".2")
@@ -251,9 +252,9 @@ def test_an_interrupted_undo_is_completed_on_another_member_and_redone_as_one(si
     before = keys(site)
     site.run("noderemove compute")
     command = site.agents[0].spawn("undo")
-    wait_until(lambda: site.stored("big1", "groups"), 60, "the first node", every=0.001)
+    wait_until(lambda: site.stored("big1", "groups"), "the first node", every=0.001)
     site.agents[0].kill()
-    command.communicate(timeout=30)
+    command.communicate(timeout=EVENTUALLY)
     site.agents[0].start()
     revision = revision_of(site, "removed", "--changes")
     site.settled(site.agents)
@@ -274,7 +275,7 @@ def test_secrets_outlast_a_rekey(new_site, each_etcd):
         labels.append(latest(site))
     collective(first, "rekey")
     undo(site, labels[-1])
-    wait_until(lambda: first.ask("rekey", query=True)["stage"] == "idle", 60, "the former key to be retired")
+    wait_until(lambda: first.ask("rekey", query=True)["stage"] == "idle", "the former key to be retired")
     change_key(first)
     for label in labels[:-1]:
         undo(site, label)

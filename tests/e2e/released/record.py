@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
 # pylint: disable=wrong-import-position
-from harness import released  # noqa: E402
+from harness import EVENTUALLY, released  # noqa: E402
 from harness.agent import run_command  # noqa: E402
 from harness.hosting import External  # noqa: E402
 from harness.site import Site  # noqa: E402
@@ -126,11 +126,11 @@ def catch_format_2(leader, agent):
         while change.poll() is None and format_of(agent) == 1:
             pass
         agent.kill()
-        change.communicate(timeout=60)
+        change.communicate(timeout=EVENTUALLY)
         if format_of(agent) == 2:
             return
         agent.start()
-        wait_until(agent.is_active, 20, "the member to be back")
+        wait_until(agent.is_active, "the member to be back")
     raise AssertionError("the change of the key was too fast each time")
 
 
@@ -147,7 +147,7 @@ def collective():
             assert joined.rc == 0, joined
         else:
             agent.invite("nobody", "--ttl", "1s")
-            wait_until(agent.is_active, 15, "the founder to be active")
+            wait_until(agent.is_active, "the founder to be active")
         members[name] = agent
     world.settled(list(members.values()))
     return world, members
@@ -161,16 +161,16 @@ def record(world, members):
         print(program, *[word[:60] for word in args])
     # from before the change of the key: format 1, and the key that is no more
     wait_until(lambda: mgt2.raw_show(True)["database"]["revision"] == mgt1.raw_show(True)["database"]["revision"],
-               10, "mgt2 to have it all")
+               "mgt2 to have it all")
     mgt2.term()
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], 20, "mgt2 to be offline")
-    wait_until(lambda: run(mgt1, "collective", "nodes", "mgt2")[1] == "", 20, "its nodes to be moved")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2"], "mgt2 to be offline")
+    wait_until(lambda: run(mgt1, "collective", "nodes", "mgt2")[1] == "", "its nodes to be moved")
     catch_format_2(mgt1, mgt3)
-    wait_until(lambda: "idle" in run(mgt1, "collective", "rekey", "--status")[1], 30, "the new key to be used")
-    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2", "mgt3"], 20, "mgt3 to be offline")
+    wait_until(lambda: "idle" in run(mgt1, "collective", "rekey", "--status")[1], "the new key to be used")
+    wait_until(lambda: mgt1.raw_show()["offline"] == ["mgt2", "mgt3"], "mgt3 to be offline")
     got = run(mgt1, "collective", "drain", "mgt2", "--reason", "new memory")
     assert got[0] == 0, got
-    wait_until(lambda: run(mgt1, "collective", "nodes", "mgt3")[1] in ("", "n12\n"), 90, "its nodes to be moved")
+    wait_until(lambda: run(mgt1, "collective", "nodes", "mgt3")[1] in ("", "n12\n"), "its nodes to be moved")
     tokens = {"mgt4": mgt1.invite("mgt4", "--ttl", "30d"), "mgt9": mgt1.invite("mgt9", "-n", "--ttl", "30d")}
 
     answers = ask_all(mgt1)
@@ -181,7 +181,7 @@ def record(world, members):
     found = {"answers": answers, "secrets": secrets(mgt1, nodes), "tokens": tokens,
              "backup": released.pack(backup=backup), "password": "correct horse"}
     mgt1.term()
-    wait_until(lambda: not world.etcd.list(world.key("active/")), 20, "all leases to end")
+    wait_until(lambda: not world.etcd.list(world.key("active/")), "all leases to end")
     assert not world.etcd.get(world.key("leader"))
     return found
 

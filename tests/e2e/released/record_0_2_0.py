@@ -99,10 +99,10 @@ def make_snapshot(site, leader):
         facts = leader.raw_show(True)["etcd_snapshot"]
         return facts.get("copy") and int(facts["revision"]) >= after and facts
 
-    wait_until(lambda: copied(0), 30, "the first snapshot")
+    wait_until(lambda: copied(0), "the first snapshot")
     revision = site.etcd.revision()
     site.etcd.delete(site.key("etcd/snapshot"))
-    return wait_until(lambda: copied(revision), 30, "a snapshot with all nodes")
+    return wait_until(lambda: copied(revision), "a snapshot with all nodes")
 
 
 def found(site, release):
@@ -156,7 +156,7 @@ def record_confluent(site):
             services.confluent.tell(f"n{number}", {"location.u": str(number)})
         nodes = services.confluent.nodes()
         assert services.hardware("enable", "--yes")["imported"]["nodes"] == 2
-        wait_until(lambda: services.hardware("show").get("fed") == 2, 30, "confluent to have the nodes")
+        wait_until(lambda: services.hardware("show").get("fed") == 2, "confluent to have the nodes")
         question = ["nodeattrib", "everything"]
         content = {"show": services.hardware("show"), "nodes": nodes,
                    "answers": [[question, list(record.run(mgt1, *question))]]}

@@ -38,7 +38,7 @@ def change_key(members):
     key = members[0].ask("rekey")["key"]
     for member in members:
         wait_until(lambda m=member: [m.ask("rekey", query=True)[fact] for fact in ("key", "stage")] == [key, "idle"],
-                   120, "the former key to be dropped")
+                   "the former key to be dropped")
 
 
 def share_finding(site, member):

@@ -28,7 +28,7 @@ def add_news(site, mgt1):
     mgt1.run("nodeattrib corrected location.u=2")
     succeed(mgt1, "undo")
     revisions["undo"] = latest_revision(mgt1)
-    wait_until(lambda: mgt1.collective("status", "--can-stop", "mgt2").rc == 0, 120, "etcd's restarts to end")
+    wait_until(lambda: mgt1.collective("status", "--can-stop", "mgt2").rc == 0, "etcd's restarts to end")
     return former.add_news(site, mgt1) | {"revisions": revisions}
 
 

@@ -32,7 +32,7 @@ def begin_installers(site, server):
     for node in INSTALLERS:
         # as the bridge does for a node with an identity image
         assert server.ask("apikey", node=node, hash=new_hash())["stored"]
-    return wait_until(read_record, 30, f"{server.title} to record its installers")
+    return wait_until(read_record, f"{server.title} to record its installers")
 
 
 def wait_for_restarts(mgt1):
@@ -40,7 +40,7 @@ def wait_for_restarts(mgt1):
     def stays_stoppable():
         holds_for(lambda: mgt1.collective("status", "--can-stop", "mgt2").rc == 0, 10, "mgt2 can be stopped", every=0.5)
         return True
-    wait_until(stays_stoppable, 90, "etcd's restarts to end")
+    wait_until(stays_stoppable, "etcd's restarts to end")
 
 
 def add_news(site, mgt1):

@@ -63,7 +63,7 @@ def test_what_was_stored_opens_whole(members, recorded, tmp_path):
     for agent in members:
         agent.start()
     world.settled(members)
-    mgt1.process.wait_for_line("renewed (two thirds of its lifetime had passed)", 5)
+    mgt1.process.wait_for_line("renewed (two thirds of its lifetime had passed)")
     for agent in members:
         check_answers(agent, recorded)
         check_secrets(agent, recorded)
@@ -76,7 +76,7 @@ def test_what_was_stored_opens_whole(members, recorded, tmp_path):
     for title, token in recorded["tokens"].items():
         joiner = world.agent(title)
         assert joiner.join(mgt1, token).rc == 0
-        wait_until(joiner.is_active, 10, f"{title} to be active")
+        wait_until(joiner.is_active, f"{title} to be active")
         assert ask(joiner, "nodelist") == ask(mgt1, "nodelist")
     assert mgt1.raw_show()["nonvoting"] == ["mgt9"]
 
@@ -136,13 +136,12 @@ def agree(members):
         entries = [[entry for entry in one if entry["kind"] in kinds] for one in entries]
         assert "leader" in kinds and all(one == entries[0] for one in entries), entries
         return True
-    wait_until(same, 10, "all members to say the same")
+    wait_until(same, "all members to say the same")
 
 
 def change_the_key(agent, members):
     told(agent, "collective", "rekey")
-    wait_until(lambda: {"idle"} == {m.machines()["rekey"]["state"] for m in members}, 20,
-               "the new key to be everybody's")
+    wait_until(lambda: {"idle"} == {m.machines()["rekey"]["state"] for m in members}, "the new key to be everybody's")
 
 
 def lose(leader, members):
@@ -151,8 +150,7 @@ def lose(leader, members):
     others = [agent for agent in members if agent is not leader]
     leader.kill()
     left = f"n1-n4@collective.manager={leader.title}"
-    wait_until(lambda: not any(told(agent, "nodelist", left) for agent in others), 20,
-               "its nodes to have other managers")
+    wait_until(lambda: not any(told(agent, "nodelist", left) for agent in others), "its nodes to have other managers")
     leader.start()
     return leader.world.settled(members)
 
@@ -163,7 +161,7 @@ def write_on_each(members, stage):
         told(agent, "nodeattrib", "n5", f"custom.nodesecret.{agent.title}={stage}{{node}}")
     wait_until(lambda: all(
         ask(agent, "collective", "secret", "get", "n5", f"custom.nodesecret.{other.title}")[1] ==
-        f"{stage}{{node}}\n" for agent in members for other in members), 10, "the new secrets to be known")
+        f"{stage}{{node}}\n" for agent in members for other in members), "the new secrets to be known")
 
 
 def invite(inviter, title, released_one):

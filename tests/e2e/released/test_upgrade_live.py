@@ -29,7 +29,7 @@ def found(site, old):
     """mgt1, and an invitation for mgt2."""
     founder = server(site, "mgt1", old)
     token = founder.invite("mgt2")
-    wait_until(founder.is_active, 60, "mgt1 to be active")
+    wait_until(founder.is_active, "mgt1 to be active")
     return founder, token
 
 
@@ -146,7 +146,7 @@ def test_each_version_joins_the_other_and_reaches_its_nodes(new_site, request, f
         for number, manager in enumerate(members, 1):
             wanted = [{"description": {"value": manager.config["hardware"]["socket"]}}]
             wait_until(lambda m=asked, n=number, w=wanted: m.request("retrieve", f"/nodes/n{n}/description") == w,
-                       30, f"{asked.title} to reach n{number} through {manager.title}")
+                       f"{asked.title} to reach n{number} through {manager.title}")
 
 
 @pytest.mark.needs("root")

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.answers import ask, bundle_format, check_answers, check_secrets, told
 from harness.backup import collective, load as load_dump
 from harness.findings import wait_finding
@@ -139,7 +139,7 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_pat
         check_answers(member, recorded)
         check_secrets(member, recorded)
     check_accounts(members[0], recorded, tmp_path)
-    wait_until(lambda: not any(map(has_expired, certificates)), 30, "all certificates to be renewed")
+    wait_until(lambda: not any(map(has_expired, certificates)), "all certificates to be renewed")
     if "changes" in recorded:
         check_changes(members[0], recorded)
         check_stop(members[0], recorded["stopped"], is_drained="undo" in recorded)
@@ -172,7 +172,7 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tm
     answer = server.collective("rescue", "--snapshot", name, stdin="yes\n")
     assert answer.rc == 0, answer
     offline = [member.title for member in members if member is not server]
-    wait_until(lambda: server.leader() == server.title and server.raw_show()["offline"] == offline, 60,
+    wait_until(lambda: server.leader() == server.title and server.raw_show()["offline"] == offline,
                f"{server.title} to lead, and to know the other members")
     # candidates depend on who is active
     check_answers(server, recorded, leave_out=["candidates"])
@@ -183,7 +183,7 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tm
 def check_role(member):
     """The account nobody may read attributes, except those of the nodes legacy*."""
     def refusals():
-        with Session(member.socket, 30) as session:
+        with Session(member.socket, EVENTUALLY) as session:
             return [session.ask("retrieve", path)[0].get("errorcode")
                     for path in ("/nodes/n1/attributes/current", "/nodes/legacy1/attributes/current", "/users/")]
     for folder in (member.world.folder, member.home):
@@ -201,7 +201,7 @@ def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, mem
     answer = mgt1.on_nodes("nodeattrib", "locked", "deployment.pendingprofile=rocky-9")
     assert answer.rc != 0 and "has locked deployment" in answer.err, answer
     collective(mgt1, "undrain", recorded["stopped"], "--stop")
-    wait_until(lambda: "a fan {rear} is loud" in mgt1.collective("status").out, 30, "status to show the drain")
+    wait_until(lambda: "a fan {rear} is loud" in mgt1.collective("status").out, "status to show the drain")
 
     undo = recorded["undo"]
     assert "armed" in undo["secrets"] and mgt1.collective("secret", "get", "armed", "bmcpass").rc != 0
@@ -229,7 +229,7 @@ def test_recorded_installers_are_named_and_their_server_keeps_them(recorded_site
     mgt1, mgt2, mgt3 = members
     for member in (mgt1, mgt2):
         member.start()
-    row = wait_finding(mgt1, "install_cut_off", deadline=60)
+    row = wait_finding(mgt1, "install_cut_off", deadline=EVENTUALLY)
     assert row["text"] == "2 nodes have not finished installing since their server mgt3 was lost: installer[1:2]"
 
     def stored_nodes():
@@ -238,7 +238,7 @@ def test_recorded_installers_are_named_and_their_server_keeps_them(recorded_site
         mgt1.run("nodeattrib installer1 deployment.pendingprofile= deployment.profile=rocky-9")
     mgt3.start()
     unfinished = {"installer2": recorded["installers"]["nodes"]["installer2"] | {"lost": True}}
-    wait_until(lambda: stored_nodes() == unfinished, 60, "mgt3 to update its record")
+    wait_until(lambda: stored_nodes() == unfinished, "mgt3 to update its record")
 
 
 def files_below(folder):
@@ -260,11 +260,11 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
     assert {"cfg/nodes", "privkey.pem", "srvcert.pem"} <= set(archived)
     for unit in (GUARD, CONFLUENT, AGENT):
         services.systemctl("start", unit)
-    wait_until(lambda: mgt1.ask("hardware").get("writable"), 60, "mgt1 to have opened its database")
+    wait_until(lambda: mgt1.ask("hardware").get("writable"), "mgt1 to have opened its database")
     # the agent's files have left confluent's folder
     assert files_below(mgt1.config_dir) == archived
     subprocess.run([*mgt1.enter, "test", "-s", "/etc/collective/cfg/collective"], check=True)
-    wait_until(lambda: enabled["show"].items() <= services.hardware("show").items(), 30, "the recorded state")
+    wait_until(lambda: enabled["show"].items() <= services.hardware("show").items(), "the recorded state")
     check_answers(mgt1, enabled)
     assert mgt1.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
     assert services.hardware("enable", "--yes")["steps"] == []
@@ -287,7 +287,7 @@ def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_si
     unpack(recorded_site, enabled["disks"], **folders_of(mgt1), units=services.units, collective=services.agent_folder)
     for unit in (GUARD, BRIDGE, AGENT, CONFLUENT):
         services.systemctl("start", unit)
-    wait_until(lambda: mgt1.ask("hardware").get("writable"), 60, "mgt1 to have opened its database")
+    wait_until(lambda: mgt1.ask("hardware").get("writable"), "mgt1 to have opened its database")
     shown = services.hardware("show")
     assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
     check_answers(mgt1, enabled)
@@ -299,7 +299,7 @@ def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_si
     assert services.control("write", "_rpc_master_set_node_attributes", None, change, False) is None
     assert mgt1.run("nodeattrib n2 info.note") == "n2: info.note: of confluent\n"
     mgt1.run("noderemove n1")
-    wait_until(lambda: "n1" not in services.control("state")["nodes"], 30, "confluent to have lost n1")
+    wait_until(lambda: "n1" not in services.control("state")["nodes"], "confluent to have lost n1")
     assert services.control("state")["uuid"] == UUID
     assert services.hardware("enable", "--yes")["steps"] == []
 

@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from harness import released
+from harness import EVENTUALLY, released
 from harness.agent import run_command
 from harness.hosting import External
 from harness.wait import wait_until
@@ -190,7 +190,7 @@ class Version:
                   encoding="ascii") as f:
             f.write(HOOK)
         self.agent.start()
-        wait_until(lambda: self.agent.leader() == "mgt1", 20, "the member to lead")
+        wait_until(lambda: self.agent.leader() == "mgt1", "the member to lead")
 
     def command(self, line):
         program, *args = [word.replace("HERE", self.world.folder) for word in shlex.split(line)]
@@ -204,7 +204,7 @@ class Version:
         return answer[0], plain(self.agent, out), plain(self.agent, answer[2])
 
     def request(self, request):
-        with self.agent.session(timeout=20) as session:
+        with self.agent.session(timeout=EVENTUALLY) as session:
             if isinstance(request, dict):
                 return session.collective(**request)
             return session.ask(*request)
@@ -214,11 +214,11 @@ class Version:
         with open(path, "w", encoding="ascii", newline="") as f:
             f.write(text)
         return subprocess.run([self.agent.program, "-c", path, "-t"], capture_output=True, text=True,
-                              timeout=20, check=False).returncode
+                              timeout=EVENTUALLY, check=False).returncode
 
     def hook(self):
         path = self.agent.path("told")
-        wait_until(lambda: os.path.exists(path), 20, "the hook to run")
+        wait_until(lambda: os.path.exists(path), "the hook to run")
         with open(path, encoding="utf-8") as f:
             return re.sub(r"(?m)^(COLLECTIVE_(?:TIME|REVISION|AT)=).*", r"\1", plain(self.agent, f.read()))
 

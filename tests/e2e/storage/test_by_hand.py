@@ -17,7 +17,7 @@ def test_a_leader_key_put_by_hand_under_anothers_lease_is_removed(world):
     def somebody_leads():
         key = world.leader_key()
         return key and key.lease == world.etcd.get(world.key(f"active/{key.value}")).lease
-    wait_until(somebody_leads, 12, "a member to lead under its own lease")
+    wait_until(somebody_leads, "a member to lead under its own lease")
     world.settled(members)
     assert world.leader_history(since + 1), "it was removed, or overwritten by a leader just elected"
 
@@ -25,7 +25,7 @@ def test_a_leader_key_put_by_hand_under_anothers_lease_is_removed(world):
 def test_a_followers_active_key_deleted_by_hand_comes_back(world):
     members = world.collective(2)
     world.etcd.delete(world.key("active/mgt2"))
-    wait_until(lambda: world.etcd.get(world.key("active/mgt2")), 10, "the key to be back")
+    wait_until(lambda: world.etcd.get(world.key("active/mgt2")), "the key to be back")
     world.settled(members)
 
 
@@ -46,7 +46,7 @@ def test_nonsense_under_the_prefix_wedges_nobody(world):
         assert sorted([facts["leader"], *facts["active"]]) == ["mgt1", "mgt2"]
         assert facts["offline"] == []
     members[1].restart()
-    wait_until(members[1].is_active, 10, "a restarted member to be active despite the nonsense")
+    wait_until(members[1].is_active, "a restarted member to be active despite the nonsense")
     assert len(members[1].text) < 200_000, "it is logged once, not again and again"
 
 
@@ -62,7 +62,7 @@ def test_a_record_that_no_member_wrote_is_no_member(world):
 def test_an_active_key_without_a_lease_makes_nobody_active(world):
     members = world.collective(2)
     members[1].kill()
-    wait_until(lambda: members[0].raw_show()["offline"] == ["mgt2"], 10, "mgt2 to be offline")
+    wait_until(lambda: members[0].raw_show()["offline"] == ["mgt2"], "mgt2 to be offline")
     world.etcd.put(world.key("active/mgt2"), "{}")
     holds_for(lambda: members[0].raw_show()["offline"] == ["mgt2"], 2, "mgt2 stays offline")
     world.etcd.delete(world.key("active/mgt2"))

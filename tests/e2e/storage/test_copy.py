@@ -7,6 +7,7 @@ import struct
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hosting import External
 from harness.wait import holds_for, wait_until
 
@@ -28,17 +29,17 @@ def fill(world, nodes=NODES):
     return revision
 
 
-def at(member, revision, deadline=10):
+def at(member, revision):
     """Waits until the member has applied that revision; returns what it reports about its database."""
     def reached():
         facts = database(member)
         return int(facts["revision"]) >= revision and facts
-    return wait_until(reached, deadline, f"{member.title} to be at revision {revision}")
+    return wait_until(reached, f"{member.title} to be at revision {revision}")
 
 
-def stored(member, revision, deadline=10):
+def stored(member, revision):
     """Waits until the copy on its disk has that revision."""
-    wait_until(lambda: int(database(member)["copy_revision"]) >= revision, deadline,
+    wait_until(lambda: int(database(member)["copy_revision"]) >= revision,
                f"the copy of {member.title} to be at revision {revision}")
 
 
@@ -68,22 +69,22 @@ def test_a_restart_loads_the_copy_and_asks_only_for_the_difference(world):
     assert facts["loaded"] >= 2 * NODES
     assert facts["listed"] == 0
     assert facts["changes"] < 20, "no more than the difference was sent"
-    wait_until(mgt1.is_active, 10, "it to be active again")
+    wait_until(mgt1.is_active, "it to be active again")
     counters = mgt1.raw_show(True)["counters"]
     assert counters["listings"] == 0 and counters["resumptions"] >= 1, counters
-    wait_until(lambda: database(mgt1)["age"] == 0, 5, "it to be current")
+    wait_until(lambda: database(mgt1)["age"] == 0, "it to be current")
 
 
 def test_a_member_that_missed_much_receives_it_once(world):
     """etcd sends everything in one message; nothing is asked for twice."""
     (mgt1,) = world.collective(1)
-    stored(mgt1, racks(world, "old"), 30)
+    stored(mgt1, racks(world, "old"))
     mgt1.kill()
     for value in ("v0", "v1", "v2"):
         revision = racks(world, value)
     mgt1.start()
-    facts = at(mgt1, revision, 60)
-    wait_until(lambda: database(mgt1)["age"] == 0, 30, "it to be current")
+    facts = at(mgt1, revision)
+    wait_until(lambda: database(mgt1)["age"] == 0, "it to be current")
     counters = mgt1.raw_show(True)["counters"]
     assert counters["listings"] == 0 and counters["resumptions"] >= 1, counters
     assert 3 * 5 * MANY <= facts["changes"] < 3 * 5 * MANY + 50, facts
@@ -96,7 +97,7 @@ def test_a_member_that_missed_more_than_a_listing_costs_lists(world):
     for n in range(1100):
         revision = world.etcd.put(world.key("nodes/n1/location.rack"), f"r{n}")
     mgt1.start()
-    facts = at(mgt1, revision, 30)
+    facts = at(mgt1, revision)
     assert facts["keys"] == 40 and facts["listed"] >= 40 and facts["changes"] < 50, facts
     assert mgt1.raw_show(True)["counters"]["listings"] == 1
 
@@ -112,7 +113,7 @@ def test_a_restarted_agent_is_current_only_after_it_caught_up(new_site, etcd_of_
     world = new_site(etcd=External(binary=etcd_of_kind), confluent=None)
     mgt1, mgt2 = world.collective(2)
     world.etcd.put_all([(world.key(f"nodes/n{n}/groups"), "") for n in range(MANY)])
-    stored(mgt2, racks(world, "old"), 20)
+    stored(mgt2, racks(world, "old"))
     mgt1.request("update", "/nodes/n1/attributes/all", {PASSWORD: "old"})
     assert mgt2.term() == 0
     racks(world, "new")
@@ -121,7 +122,7 @@ def test_a_restarted_agent_is_current_only_after_it_caught_up(new_site, etcd_of_
     for proxy in mgt2.proxies:
         proxy.slow_after(128 << 10, 0.05)
     mgt2.start()
-    with mgt2.session(timeout=30) as session, mgt2.session(timeout=30) as other:
+    with mgt2.session(timeout=EVENTUALLY) as session, mgt2.session(timeout=EVENTUALLY) as other:
         # asked for before the answers are looked at: they have to wait for the copy
         session.send({"operation": "update", "path": f"/nodes/n{MANY - 1}/attributes/all",
                       "parameters": {"location.rack": "old"}})
@@ -137,7 +138,7 @@ def test_a_restarted_agent_is_current_only_after_it_caught_up(new_site, etcd_of_
     assert key.value == "old", "it was not taken for already set"
     found, stale = mgt2.read(f"/nodes/n{MANY - 1}/attributes/current")
     assert stale or found["location.rack"]["value"] == "old"
-    wait_until(lambda: database(mgt2)["age"] == 0, 10, "it to be current")
+    wait_until(lambda: database(mgt2)["age"] == 0, "it to be current")
     assert mgt2.raw_show(True)["counters"]["listings"] == 0, "the copy was gone on from"
 
 
@@ -145,7 +146,7 @@ def test_a_restarted_agent_is_current_only_after_it_caught_up(new_site, etcd_of_
 def test_a_write_after_a_network_failure_waits_for_the_missed_changes(world):
     _, mgt2 = world.collective(2)
     world.etcd.put_all([(world.key(f"nodes/n{n}/groups"), "") for n in range(MANY)])
-    at(mgt2, racks(world, "old"), 20)
+    at(mgt2, racks(world, "old"))
     for proxy in mgt2.proxies:
         proxy.slow_after(128 << 10, 0.05)
     mgt2.network("refuse")
@@ -155,7 +156,7 @@ def test_a_write_after_a_network_failure_waits_for_the_missed_changes(world):
     def written():
         frames = mgt2.request("update", f"/nodes/n{MANY - 1}/attributes/all", {"location.rack": "old"})
         return not any("errorcode" in frame for frame in frames)
-    wait_until(written, 20, "quorum, and what was asked for")
+    wait_until(written, "quorum, and what was asked for")
     key = world.etcd.get(world.key(f"nodes/n{MANY - 1}/location.rack"))
     assert key.value == "old", "it was not taken for already set"
     assert mgt2.raw_show(True)["counters"]["listings"] <= 1
@@ -169,7 +170,7 @@ def test_the_end_of_an_agent_commits_the_last_changes(world):
     assert mgt1.term() == 0
     mgt1.network("refuse")
     mgt1.start()
-    facts = wait_until(lambda: database(mgt1)["keys"] and database(mgt1), 5, "the copy")
+    facts = wait_until(lambda: database(mgt1)["keys"] and database(mgt1), "the copy")
     assert int(facts["revision"]) >= revision
     mgt1.network("pass")
 
@@ -182,18 +183,17 @@ def test_without_etcd_the_copy_is_readable_and_says_how_old_it_is(world):
     mgt1.kill()
     mgt1.network("blackhole")
     mgt1.start()
-    facts = wait_until(lambda: database(mgt1)["keys"] and database(mgt1), 5, "the copy")
+    facts = wait_until(lambda: database(mgt1)["keys"] and database(mgt1), "the copy")
     assert facts["keys"] == 40 and int(facts["revision"]) >= revision
     assert facts["age"] > 0
     shown = mgt1.raw_show()
     assert not shown["quorum"] and shown["active"] == [], "an old registry counts for nothing"
-    older = wait_until(lambda: database(mgt1)["age"] >= facts["age"] + 2 and database(mgt1), 10,
-                       "it to grow older")
+    older = wait_until(lambda: database(mgt1)["age"] >= facts["age"] + 2 and database(mgt1), "it to grow older")
     assert older["keys"] == 40
     assert world.leader_key() is None or not mgt1.raw_show()["leader"]
     mgt1.network("pass")
-    wait_until(lambda: database(mgt1)["age"] == 0, 20, "it to be current")
-    wait_until(mgt1.is_active, 20, "it to be active")
+    wait_until(lambda: database(mgt1)["age"] == 0, "it to be current")
+    wait_until(mgt1.is_active, "it to be active")
 
 
 def test_after_a_compaction_everything_is_listed(world):
@@ -208,11 +208,11 @@ def test_after_a_compaction_everything_is_listed(world):
     mgt1.start()
     facts = at(mgt1, world.etcd.revision())
     assert facts["loaded"] >= 40
-    wait_until(lambda: database(mgt1)["keys"] == keys_in_etcd(world) == 31, 10, "the difference")
+    wait_until(lambda: database(mgt1)["keys"] == keys_in_etcd(world) == 31, "the difference")
     assert mgt1.raw_show(True)["counters"]["listings"] == 1
     stored(mgt1, int(facts["revision"]))
     mgt1.restart()
-    assert wait_until(lambda: database(mgt1)["loaded"], 5, "the new copy") >= 31
+    assert wait_until(lambda: database(mgt1)["loaded"], "the new copy") >= 31
 
 
 def test_a_damaged_copy_is_reported_and_made_anew(world):
@@ -233,14 +233,14 @@ def test_a_damaged_copy_is_reported_and_made_anew(world):
             f.write(b"this is no database" * 1000)
 
     for n, damage in enumerate((flip, cut, garbage, lambda path: os.truncate(path, 0))):
-        stored(mgt1, revision, 15)
+        stored(mgt1, revision)
         mgt1.kill()
         damage(copy_of(mgt1))
         mgt1.start()
         facts = at(mgt1, revision)
         assert facts["loaded"] == 0 and facts["keys"] == 100, f"damage {n}: {facts}"
         assert mgt1.process.text.count("and reading all keys from etcd") == 1
-        wait_until(mgt1.is_active, 10, "it to be active")
+        wait_until(mgt1.is_active, "it to be active")
 
 
 def make_fatal(path):
@@ -268,17 +268,17 @@ def test_a_copy_that_ends_the_agent_does_so_only_once(world):
     options = os.environ.get("ASAN_OPTIONS", "")
     mgt1.env["ASAN_OPTIONS"] = f"{options}:handle_segv=0".lstrip(":")
     mgt1.start(wait=False)
-    assert mgt1.process.wait(20) == -signal.SIGSEGV
+    assert mgt1.process.wait() == -signal.SIGSEGV
     mgt1.process.expected_exit = True
     mgt1.start()  # systemd does that
     facts = at(mgt1, revision)
     assert facts["loaded"] == 0 and facts["keys"] == 100, facts
     assert mgt1.process.text.count("and reading all keys from etcd") == 1
-    wait_until(mgt1.is_active, 10, "it to be active")
+    wait_until(mgt1.is_active, "it to be active")
     stored(mgt1, revision)
     assert os.listdir(os.path.dirname(copy_of(mgt1))) == ["db"]
     mgt1.restart()
-    assert wait_until(lambda: database(mgt1)["loaded"], 5, "the new copy") >= 100
+    assert wait_until(lambda: database(mgt1)["loaded"], "the new copy") >= 100
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -290,8 +290,8 @@ def test_a_copy_of_another_etcd_stays_readable_and_is_not_mixed_with_it(world):
     world.cluster.members[0].replace()
     world.etcd.put(world.key("nodes/foreign/groups"), "")
     mgt1.start()
-    wait_until(lambda: "cluster" in mgt1.process.text, 15, "the other cluster to be reported")
-    wait_until(lambda: database(mgt1)["keys"] == 40, 5, "the copy")
+    wait_until(lambda: "cluster" in mgt1.process.text, "the other cluster to be reported")
+    wait_until(lambda: database(mgt1)["keys"] == 40, "the copy")
     holds_for(lambda: database(mgt1)["keys"] == 40, 2, "the copy is what it was")
     facts = database(mgt1)
     assert int(facts["revision"]) >= revision and facts["age"] > 0
@@ -303,20 +303,19 @@ def test_a_store_that_went_back_while_the_agent_was_down_is_not_followed(world):
     etcd = world.cluster.members[0]
     older = etcd.save()
     etcd.restart()
-    wait_until(mgt1.is_active, 20, "mgt1 to be active")
+    wait_until(mgt1.is_active, "mgt1 to be active")
     revision = fill(world, 20)
     stored(mgt1, revision)
     mgt1.kill()
     etcd.restore(older)
     mgt1.start()
-    wait_until(lambda: mgt1.raw_show()["state"] == "held", 20, "it to be held")
+    wait_until(lambda: mgt1.raw_show()["state"] == "held", "it to be held")
     facts = database(mgt1)
     assert facts["keys"] == 40 and int(facts["revision"]) >= revision and facts["age"] > 0
     mgt1.restart()
-    wait_until(lambda: database(mgt1)["keys"] == 40, 5, "the copy after a restart on hold")
+    wait_until(lambda: database(mgt1)["keys"] == 40, "the copy after a restart on hold")
     assert mgt1.collective("adopt").rc == 0
-    wait_until(lambda: database(mgt1)["age"] == 0 and database(mgt1)["keys"] == 0, 20,
-               "etcd to be followed as it is now")
+    wait_until(lambda: database(mgt1)["age"] == 0 and database(mgt1)["keys"] == 0, "etcd to be followed as it is now")
 
 
 @pytest.mark.parametrize("compacted", [False, True])
@@ -325,11 +324,11 @@ def test_a_store_that_went_back_and_on_again_is_not_followed(world, compacted):
     """A restored backup whose revision was raised, as with `snapshot restore --bump-revision`; with
     --mark-compacted older revisions can't be read."""
     (mgt1,) = world.collective(1)
-    wait_until(lambda: world.etcd.get(world.key("pulse")), 20, "a pulse")
+    wait_until(lambda: world.etcd.get(world.key("pulse")), "a pulse")
     etcd = world.cluster.members[0]
     older = etcd.save()
     etcd.restart()
-    wait_until(mgt1.is_active, 20, "mgt1 to be active")
+    wait_until(mgt1.is_active, "mgt1 to be active")
     fill(world, 20)
     revision = world.etcd.put(world.key("pulse"), "")
     stored(mgt1, revision)
@@ -340,25 +339,24 @@ def test_a_store_that_went_back_and_on_again_is_not_followed(world, compacted):
     if compacted:
         world.etcd.compact(world.etcd.revision())
     mgt1.start()
-    wait_until(lambda: mgt1.raw_show()["state"] == "held", 20, "it to be held")
+    wait_until(lambda: mgt1.raw_show()["state"] == "held", "it to be held")
     said = mgt1.collective("show").err
     assert "restored from a backup" in said and "collective adopt" in said, said
     facts = database(mgt1)
     assert facts["keys"] == 40 and facts["age"] > 0, "what was known stays readable"
     mgt1.restart()
-    wait_until(lambda: database(mgt1)["keys"] == 40, 5, "the copy after a restart on hold")
+    wait_until(lambda: database(mgt1)["keys"] == 40, "the copy after a restart on hold")
     assert mgt1.collective("adopt").rc == 0
-    wait_until(lambda: database(mgt1)["age"] == 0 and database(mgt1)["keys"] == 1, 20,
-               "etcd to be followed as it is now")
+    wait_until(lambda: database(mgt1)["age"] == 0 and database(mgt1)["keys"] == 1, "etcd to be followed as it is now")
     stored(mgt1, int(database(mgt1)["revision"]))
     mgt1.restart()
-    wait_until(mgt1.is_active, 20, "it to go on after a restart, too")
+    wait_until(mgt1.is_active, "it to go on after a restart, too")
 
 
 @pytest.mark.usefixtures("short_leases")
 def test_a_raised_revision_is_noticed_by_an_agent_that_runs(world):
     members = world.collective(2)
-    wait_until(lambda: world.etcd.get(world.key("pulse")), 20, "a pulse")
+    wait_until(lambda: world.etcd.get(world.key("pulse")), "a pulse")
     etcd = world.cluster.members[0]
     older = etcd.save()
     etcd.restart()
@@ -373,7 +371,7 @@ def test_a_raised_revision_is_noticed_by_an_agent_that_runs(world):
     for member in members:
         member.cont()
     for member in members:
-        wait_until(lambda m=member: m.raw_show()["state"] == "held", 30, f"{member.title} to hold")
+        wait_until(lambda m=member: m.raw_show()["state"] == "held", f"{member.title} to hold")
         assert database(member)["keys"] == 40, "what was known stays readable"
 
 
@@ -383,10 +381,10 @@ def test_a_removed_members_copy_stays_readable(world):
     revision = fill(world, 20)
     stored(mgt2, revision)
     mgt2.term()
-    wait_until(lambda: mgt1.collective("delete", "mgt2").rc == 0, 15, "mgt2 to be removed", every=0.5)
+    wait_until(lambda: mgt1.collective("delete", "mgt2").rc == 0, "mgt2 to be removed", every=0.5)
     mgt2.start()
-    wait_until(lambda: database(mgt2)["keys"] == 40, 5, "the copy after the restart")
-    wait_until(lambda: mgt2.raw_show()["state"] == "removed", 15, "it to be told again")
+    wait_until(lambda: database(mgt2)["keys"] == 40, "the copy after the restart")
+    wait_until(lambda: mgt2.raw_show()["state"] == "removed", "it to be told again")
     assert database(mgt2)["keys"] == 40
 
 
@@ -400,7 +398,7 @@ def test_a_full_disk_is_reported_once_and_the_agent_goes_on(world):
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (size, hard))
     last = fill(world, 300)
     assert at(mgt1, last)["keys"] == 600
-    facts = wait_until(lambda: database(mgt1)["copy_error"] and database(mgt1), 10, "the error")
+    facts = wait_until(lambda: database(mgt1)["copy_error"] and database(mgt1), "the error")
     assert revision <= int(facts["copy_revision"]) < last
     assert f"revision {facts['copy_revision']}" in facts["copy_error"]
     assert mgt1.text.count("the cache on disk stays at revision") == 1
@@ -430,8 +428,8 @@ def test_invalid_keys_are_counted_reported_once_and_harmless(world):
     for key in foreign:
         revision = world.etcd.put(world.key(key), "")
         world.etcd.delete(world.key(key))
-    wait_until(lambda: database(mgt1)["odd_keys"] == 0, 10, "them to be gone")
-    wait_until(mgt1.is_active, 10, "it to be active")
+    wait_until(lambda: database(mgt1)["odd_keys"] == 0, "them to be gone")
+    wait_until(mgt1.is_active, "it to be active")
 
 
 def test_a_change_of_everything_at_once_is_followed(world):
@@ -439,5 +437,5 @@ def test_a_change_of_everything_at_once_is_followed(world):
     revision = fill(world)
     at(mgt1, revision)
     world.etcd.delete_prefix(world.key("nodes/"))
-    wait_until(lambda: database(mgt1)["keys"] == 0, 10, "all nodes to be gone")
+    wait_until(lambda: database(mgt1)["keys"] == 0, "all nodes to be gone")
     assert mgt1.is_active()

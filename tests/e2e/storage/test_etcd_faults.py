@@ -15,8 +15,7 @@ def test_etcds_leader_killed_twenty_times_demotes_nobody(world3):
     for _ in range(20):
         victim = world3.cluster.wait_leader()
         victim.kill()
-        wait_until(lambda v=victim: world3.cluster.leader() not in (None, v), 10,
-                   "etcd to have another leader")
+        wait_until(lambda v=victim: world3.cluster.leader() not in (None, v), "etcd to have another leader")
         victim.start()
         world3.cluster.wait_healthy()
     world3.settled(members)
@@ -31,11 +30,12 @@ def test_who_watched_at_a_stopped_etcd_still_sees_a_member_go(world3):
     mgt1, mgt2, mgt3 = world3.collective(3, ttl=5)
     current = [e["current"] for e in mgt2.raw_show(True)["etcd"]].index(True)
     world3.cluster.members[current].stop()
-    wait_until(world3.cluster.leader, 10, "etcd to have a leader")
-    wait_until(lambda: "watch: abandoned" in mgt2.text, 10, "mgt2's watch to leave the stopped etcd")
+    wait_until(world3.cluster.leader, "etcd to have a leader")
+    # A silent watch is abandoned within seconds, or failovers would be late.
+    wait_until(lambda: "watch: abandoned" in mgt2.text, "mgt2's watch to leave the stopped etcd", deadline=10)
     world3.settled([mgt1, mgt2, mgt3])
     mgt3.kill()
-    wait_until(lambda: "mgt3" in mgt2.raw_show()["offline"], 12, "mgt2 to see that mgt3 is gone")
+    wait_until(lambda: "mgt3" in mgt2.raw_show()["offline"], "mgt2 to see that mgt3 is gone", deadline=12)
     world3.cluster.members[current].cont()
 
 
@@ -69,13 +69,14 @@ def test_an_etcd_restored_from_an_older_state_is_noticed_and_reported(world):
         world.etcd.put(world.key("foreign"), str(n))
     head = world.etcd.revision()
     for member in members:
-        wait_until(lambda m=member: int(m.raw_show(True)["etcd"][0]["revision"]) >= head, 10,
+        wait_until(lambda m=member: int(m.raw_show(True)["etcd"][0]["revision"]) >= head,
                    f"{member.title} to have seen the newest revision")
     etcd.restore(older)
     for member in members:
-        wait_until(lambda m=member: "revision" in m.text and "back" in m.text, 20,
-                   f"{member.title} to report that the revision went back")
-        wait_until(lambda m=member: m.raw_show()["state"] == "held", 10, "it to be held")
+        # The manual promises about ten seconds.
+        wait_until(lambda m=member: "revision" in m.text and "back" in m.text,
+                   f"{member.title} to report that the revision went back", deadline=20)
+        wait_until(lambda m=member: m.raw_show()["state"] == "held", "it to be held")
     before = world.etcd.revision()
     page = members[0].collective("show")
     assert page.rc == 0 and page.out.startswith("Quorum: False\n")
@@ -84,7 +85,7 @@ def test_an_etcd_restored_from_an_older_state_is_noticed_and_reported(world):
     assert (page.rc, page.out, page.err) == (1, "", NO_QUORUM)
     held = members[1]
     held.restart()
-    wait_until(lambda: held.raw_show()["state"] == "held", 10, "it to be held after a restart, too")
+    wait_until(lambda: held.raw_show()["state"] == "held", "it to be held after a restart, too")
     holds_for(lambda: world.leader_history(before + 1) == [], 3, "nobody writes")
     for member in members:
         page = member.collective("adopt")
@@ -99,8 +100,8 @@ def test_an_etcd_that_was_replaced_is_never_silently_followed(world):
     members = world.collective(2)
     world.cluster.members[0].replace()
     for member in members:
-        wait_until(lambda m=member: not m.raw_show()["quorum"], 15, "quorum to be gone")
-        wait_until(lambda m=member: "cluster" in m.text and "id" in m.text, 15,
+        wait_until(lambda m=member: not m.raw_show()["quorum"], "quorum to be gone")
+        wait_until(lambda m=member: "cluster" in m.text and "id" in m.text,
                    f"{member.title} to report the other cluster")
     holds_for(lambda: world.etcd.list("/confluent/") == [], 6, "nothing is written there")
     page = members[0].collective("show")
@@ -121,7 +122,8 @@ def test_an_etcd_made_anew_from_a_backup_puts_every_member_on_hold(world):
     etcd.kill()
     etcd.restore(older)
     for member in members:
-        wait_until(lambda m=member: m.raw_show()["state"] == "held", 20, f"{member.title} to hold")
+        # The manual promises about ten seconds.
+        wait_until(lambda m=member: m.raw_show()["state"] == "held", f"{member.title} to hold", deadline=20)
         assert "raft term went back" in member.collective("show").err
     facts = members[1].raw_show()
     for n in range(50):
@@ -152,11 +154,11 @@ def test_an_etcd_restored_while_a_member_was_away_is_noticed_by_its_raft_term(wo
     for n in range(100):
         world.etcd.put("/elsewhere", str(n))
     mgt2.start()
-    wait_until(lambda: mgt2.raw_show()["state"] == "held", 20, "mgt2 to hold")
+    wait_until(lambda: mgt2.raw_show()["state"] == "held", "mgt2 to hold")
     assert "raft term went back" in mgt2.collective("show").err
     mgt2.restart()
     assert mgt2.raw_show()["state"] == "held", "a restart does not end it"
     for member in (mgt1.start(), mgt2):
-        wait_until(lambda m=member: m.raw_show()["state"] == "held", 20, "both to hold")
+        wait_until(lambda m=member: m.raw_show()["state"] == "held", "both to hold")
         assert member.collective("adopt").rc == 0
     world.settled([mgt1, mgt2])

@@ -24,7 +24,7 @@ def lose(member):
 
 
 def wait_moved(world, count):
-    wait_until(lambda: list(world.managers().values()) == ["mgt1"] * count, 30, "all nodes to move")
+    wait_until(lambda: list(world.managers().values()) == ["mgt1"] * count, "all nodes to move")
 
 
 def change_key(world, member, count):
@@ -35,7 +35,7 @@ def change_key(world, member, count):
     assert len(former) == count
     answer = member.collective("rekey")
     assert answer.rc == 0, answer
-    wait_until(lambda: len(sealed() - former) == count, 30, "all secrets to be sealed again")
+    wait_until(lambda: len(sealed() - former) == count, "all secrets to be sealed again")
 
 
 @pytest.mark.parametrize("flag", ["--max-txn-ops=64", "--max-txn-ops=32", "--max-request-bytes=12000"])
@@ -58,7 +58,7 @@ def test_a_migration_and_a_change_of_the_key_within_low_limits(new_site):
     mgt1.run("nodedefine n1-n100 collective.manager=mgt1 secret.hardwaremanagementpassword=calvin")
     mgt1.config["etcd"].update(endpoints=[external.cluster.members[0].url], allow_loopback=True)
     mgt1.restart()
-    wait_until(mgt1.is_active, 60, "mgt1 to be active")
+    wait_until(mgt1.is_active, "mgt1 to be active")
     answer = mgt1.collective("migrate", "external")
     assert answer.rc == 0, answer
     change_key(external, mgt1, 100)
@@ -89,7 +89,7 @@ class Nginx:
             f"daemon off; master_process off; pid {self.folder}/pid; events {{}} http {{ access_log off; {paths}"
             f"server {{ listen 127.0.0.1:{self.port}; location / {{ proxy_pass {self.etcd}; {settings} }} }} }}")
         self.process = Process("nginx", ["nginx", "-e", "stderr", "-c", str(self.folder / "nginx.conf")])
-        wait_until(self.client.revision, 30, "nginx to serve")
+        wait_until(self.client.revision, "nginx to serve")
 
     def stop(self):
         if self.process:
@@ -130,7 +130,7 @@ def test_a_proxy_that_buffers(world, nginx):
         assert f"{nginx.url}: watch: creation timed out" in out and "proxy_buffering off" in out, out
         return out
     for member in (mgt1, mgt2):
-        assert "MTU" not in wait_until(lambda m=member: explained(m), 30, "the error of the watch")
+        assert "MTU" not in wait_until(lambda m=member: explained(m), "the error of the watch")
     nginx.start(settings)
     wait_no_finding(mgt1)
 
@@ -178,10 +178,10 @@ def test_a_reload_reads_the_password_again(new_site):
     world = new_site(etcd=External(auth=True), confluent=None)
     mgt1, _ = world.found()
     world.etcd.call("/v3/auth/user/changepw", {"name": "app", "password": "another-one"})
-    mgt1.process.wait_for_line("authentication failed", 30)
+    mgt1.process.wait_for_line("authentication failed")
     mgt1.use_password("app", "another-one")
     reload(mgt1)
-    mgt1.process.wait_for_line("has a new password", 10)
-    wait_until(mgt1.has_quorum, 30, "quorum")
+    mgt1.process.wait_for_line("has a new password")
+    wait_until(mgt1.has_quorum, "quorum")
     mgt1.run("nodedefine n1")
     assert "another-one" not in mgt1.text

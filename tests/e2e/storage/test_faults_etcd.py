@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.etcd import SMALL
 from harness.fleet import ROOM
 from harness.hosting import External
@@ -62,7 +63,7 @@ def test_f12_an_etcd_leader_that_was_stopped_prolongs_nothing_when_it_goes_on(wo
     nodes = fleet(world3, members)
     victim = world3.cluster.wait_leader()
     victim.stop()
-    wait_until(world3.cluster.leader, 10, "etcd to have another leader")
+    wait_until(world3.cluster.leader, "etcd to have another leader")
     holds_for(lambda: world3.acting_leaders(members) in ([], ["mgt1"]), 8, "mgt1 alone leads")
     assert len(nodes.unmoved().reigns) == 1, "leadership stayed"
     victim.cont()
@@ -83,7 +84,7 @@ def test_f12_leases_that_end_though_their_owners_live_move_nothing(world, fleet)
         for member in ending:
             key = wait_until(lambda m=member: [
                 k for k in [world.etcd.get(world.key(f"active/{m.title}"))]
-                if k and k.lease != leases[m]], 5, f"{member.title} to be active again")[0]
+                if k and k.lease != leases[m]], f"{member.title} to be active again")[0]
             leases[member] = key.lease
         world.settled(members)
     nodes.unmoved()
@@ -116,7 +117,7 @@ def test_f13_without_etcds_quorum_nodes_are_read_and_nothing_moves_until_it_is_b
         etcd.start()
     world3.cluster.wait_healthy()
     began = time.monotonic()
-    wait_until(lambda: world3.acting_leaders(members), 5 + ROOM, "one to lead")
+    wait_until(lambda: world3.acting_leaders(members), "one to lead", deadline=5 + ROOM)
     world3.seen(f"a leader {time.monotonic() - began:.2f} s after etcd was healthy")
     assert world3.etcd.history(world3.key("nodes/"), since + 1) == [], "nothing had moved"
     nodes.left_by(victim, deadline=victim.ttl + 2 + ROOM)
@@ -144,14 +145,14 @@ def test_f14_an_etcd_whose_disk_is_slow_demotes_nobody(world3, fleet):
             began = time.monotonic()
             world3.etcd.put("/slow", "x")
             return time.monotonic() - began > 0.25
-        wait_until(is_slow, 10, "etcd to be slow")
+        wait_until(is_slow, "etcd to be slow")
         holds_for(lambda: all(m.raw_show()["quorum"] for m in members), 10, "everybody has quorum")
         nodes.unmoved()
         members[2].kill()
         nodes.left_by("mgt3")
     finally:
         slow.terminate()
-        slow.wait(10)
+        slow.wait(EVENTUALLY)
     nodes.judged()
 
 
@@ -172,15 +173,15 @@ def test_f26_without_space_in_etcd_moves_wait_and_say_so(new_site, fleet):
     page = joiner.join(members[0], token)
     assert (page.rc, page.out) == (1, "") and "space" in page.err and "defrag" in page.err, page
     members[2].kill()
-    wait_until(lambda: members[0].raw_show()["offline"] == ["mgt3"], 15, "mgt3 to be offline")
-    wait_until(lambda: "defrag" in members[0].text, 15, "the leader to name the reason and the remedy")
+    wait_until(lambda: members[0].raw_show()["offline"] == ["mgt3"], "mgt3 to be offline")
+    wait_until(lambda: "defrag" in members[0].text, "the leader to name the reason and the remedy")
     holds_for(lambda: nodes.left("mgt3") == 20, 2, "its nodes stay")
     failover = members[0].machines().get("failover")
     assert failover and failover["state"], failover
     world.seen(f"under NOSPACE: {failover}")
     world.cluster.make_room()
     nodes.left_by("mgt3", deadline=12 + ROOM)
-    wait_until(lambda: joiner.join(members[0], token).rc == 0, 15, "the join to work", every=0.5)
+    wait_until(lambda: joiner.join(members[0], token).rc == 0, "the join to work", every=0.5)
     assert world.leader_key().create_revision == elected, "leadership never moved"
     assert nodes.spread_evenly("mgt1", "mgt2")
 
@@ -197,11 +198,11 @@ def test_f27_a_leader_that_dies_without_space_is_followed_when_there_is_some(new
     leader.kill()
     world.end_lease(leader)
     for member in others:
-        wait_until(lambda m=member: "space" in m.text.lower(), 15, f"{member.title} to say why")
+        wait_until(lambda m=member: "space" in m.text.lower(), f"{member.title} to say why")
     assert world.leader_key() is None
     began = time.monotonic()
     world.cluster.make_room()
-    wait_until(lambda: world.acting_leaders(others), members[0].ttl, "another to lead")
+    wait_until(lambda: world.acting_leaders(others), "another to lead", deadline=members[0].ttl)
     world.seen(f"takeover {time.monotonic() - began:.2f} s after the alarm was disarmed")
     nodes.left_by(leader, deadline=12 + ROOM)
     assert nodes.spread_evenly(*others)
@@ -213,12 +214,12 @@ def test_f42_an_agent_that_starts_without_etcd_shows_old_managers_and_moves_none
     then, and does nothing about it; with etcd back nothing moves either."""
     members = world.collective(3)
     nodes = fleet(world, members)
-    wait_until(lambda: int(members[1].raw_show(True)["database"]["copy_revision"]) >= nodes.since, 10,
+    wait_until(lambda: int(members[1].raw_show(True)["database"]["copy_revision"]) >= nodes.since,
                "the copy to be on disk")
     members[1].kill()
     members[1].network("blackhole")
     members[1].start()
-    wait_until(lambda: (members[1].raw_show(True)["database"]["age"] or 0) > 0, 5, "the old copy")
+    wait_until(lambda: (members[1].raw_show(True)["database"]["age"] or 0) > 0, "the old copy")
     assert not members[1].has_quorum()
     assert "collective.manager: mgt2" in members[1].run("nodeattrib n2 collective.manager")
     machine = members[1].machines().get("failover")

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.hosting import External
 from harness.load import Load
 from harness.required import missing
@@ -32,14 +33,14 @@ def test_a_member_starts_on_a_full_disk_and_writes_its_copy_later(new_site, smal
     mgt2.start()
     assert mgt2.join(mgt1, token).rc == 0
     world.settled([mgt1, mgt2])
-    wait_until(lambda: copy(mgt2)["copy"] == "current", 10, "a copy on disk")
+    wait_until(lambda: copy(mgt2)["copy"] == "current", "a copy on disk")
 
     disk.fill()
     mgt2.restart()
     world.settled([mgt1, mgt2])
     revision = world.etcd.put(world.key("nodes/n1/groups"), "x" * 5000)
-    wait_until(lambda: int(copy(mgt2)["revision"]) >= revision, 10, "it to follow etcd")
-    wait_until(lambda: "No space left" in copy(mgt2)["copy_error"], 10, "the full disk to be reported")
+    wait_until(lambda: int(copy(mgt2)["revision"]) >= revision, "it to follow etcd")
+    wait_until(lambda: "No space left" in copy(mgt2)["copy_error"], "the full disk to be reported")
     assert copy(mgt2)["copy"] != "current", copy(mgt2)
     assert os.path.exists(os.path.join(disk.folder, "copy", "db")), "the old copy is still there"
 
@@ -47,7 +48,7 @@ def test_a_member_starts_on_a_full_disk_and_writes_its_copy_later(new_site, smal
     mgt2.restart()
     world.settled([mgt1, mgt2])
     wait_until(lambda: copy(mgt2)["copy"] == "current" and not copy(mgt2)["copy_error"] and
-               int(copy(mgt2)["copy_revision"]) >= revision, 10, "the copy to be written again")
+               int(copy(mgt2)["copy_revision"]) >= revision, "the copy to be written again")
 
 
 def test_a_disk_that_fills_up_while_a_member_runs(world, small_disk):
@@ -55,16 +56,16 @@ def test_a_disk_that_fills_up_while_a_member_runs(world, small_disk):
     disk = small_disk(mgt1)
     mgt1.start()
     mgt1.invite("mgt2")
-    wait_until(mgt1.is_active, 10, "it to be active")
-    wait_until(lambda: copy(mgt1)["copy"] == "current", 10, "a copy on disk")
+    wait_until(mgt1.is_active, "it to be active")
+    wait_until(lambda: copy(mgt1)["copy"] == "current", "a copy on disk")
     disk.fill()
     world.etcd.put_all([(world.key(f"nodes/n{n}/groups"), "x" * 5000) for n in range(200)])
-    wait_until(lambda: "No space left" in copy(mgt1)["copy_error"], 10, "the full disk to be reported")
+    wait_until(lambda: "No space left" in copy(mgt1)["copy_error"], "the full disk to be reported")
     assert copy(mgt1)["copy"] != "current", "and by both lines of show -v"
     assert mgt1.is_active()
     mgt1.kill()
     mgt1.start()
-    wait_until(mgt1.is_active, 15, "it to be active after a crash, too")
+    wait_until(mgt1.is_active, "it to be active after a crash, too")
 
 
 def test_a_first_start_on_a_full_disk(world, small_disk):
@@ -72,7 +73,7 @@ def test_a_first_start_on_a_full_disk(world, small_disk):
     small_disk(mgt1).fill()
     mgt1.start()
     mgt1.invite("mgt2")
-    wait_until(mgt1.is_active, 10, "it to be active")
+    wait_until(mgt1.is_active, "it to be active")
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -81,19 +82,19 @@ def test_an_adoption_on_a_full_disk_survives_a_restart(world, small_disk):
     disk = small_disk(mgt1)
     mgt1.start()
     mgt1.invite("mgt2")
-    wait_until(mgt1.is_active, 10, "it to be active")
+    wait_until(mgt1.is_active, "it to be active")
     etcd = world.cluster.members[0]
     older = etcd.save()
     etcd.restart()
     revision = world.etcd.put_all([(world.key(f"nodes/n{n}/groups"), "") for n in range(300)], 1)
-    wait_until(lambda: int(copy(mgt1)["copy_revision"]) >= revision, 20, "a copy on disk")
+    wait_until(lambda: int(copy(mgt1)["copy_revision"]) >= revision, "a copy on disk")
     etcd.restore(older)
-    wait_until(lambda: mgt1.raw_show()["state"] == "held", 20, "it to be held")
+    wait_until(lambda: mgt1.raw_show()["state"] == "held", "it to be held")
     disk.fill()
     assert mgt1.collective("adopt").rc == 0
-    wait_until(mgt1.is_active, 15, "it to be active")
+    wait_until(mgt1.is_active, "it to be active")
     mgt1.restart()
-    wait_until(mgt1.is_active, 15, "it to be active again")
+    wait_until(mgt1.is_active, "it to be active again")
     assert mgt1.raw_show()["state"] != "held"
 
 
@@ -111,7 +112,7 @@ def test_a_passed_file_that_does_not_fit_is_refused(world, small_disk, tmp_path)
     firmware = tmp_path / "fw.bin"
     with open(firmware, "wb") as f:
         f.truncate(2 * SIZE)
-    with mgt1.session(timeout=30) as session, open(firmware, "rb") as f:
+    with mgt1.session(timeout=EVENTUALLY) as session, open(firmware, "rb") as f:
         session.ask("create", "/nodes", {"name": "n1", "collective.manager": "mgt2"})
         session.send_descriptor({"filename": str(firmware), "mode": "rb"}, f.fileno())
         (frame,) = session.ask("create", "/nodes/n1/inventory/firmware/updates/active", {"filename": str(firmware)})
@@ -162,18 +163,18 @@ def test_f90_of_three_servers_one_has_a_full_disk(etcd_disk, new_site):
         assert all(any(text.startswith("mgt2: ") and "space on its disk" in text for text in texts)
                    for texts in said.values()), said
         return True
-    wait_until(told, 60, "all members to say what is wrong on mgt2", every=0.2)
+    wait_until(told, "all members to say what is wrong on mgt2", every=0.2)
     load.goes_on()
     mgt2.power_off()
     mgt2.power_on()
     site.settled(members)
-    wait_until(told, 40, "the same after a restart of the server", every=0.2)
+    wait_until(told, "the same after a restart of the server", every=0.2)
 
     disk.empty()
     site.wait_voters(3)
     assert mgt2.etcd.status()["header"]["member_id"] == place, "it was not replaced"
     assert not [name for name in os.listdir(mgt2.etcd_path()) if name.startswith("data-")]
-    wait_until(lambda: not any("mgt2" in text for m in members for text in attention(m)), 40, "all to be well")
+    wait_until(lambda: not any("mgt2" in text for m in members for text in attention(m)), "all to be well")
     load.goes_on()
     load.judge()
 
@@ -201,14 +202,14 @@ def test_f91_a_single_server_with_a_full_disk_says_why_nothing_can_be_changed(et
         error = define()
         assert "space on its disk" in error, error
         return True
-    wait_until(refused, 60, "the reason to be told")
+    wait_until(refused, "the reason to be told")
     assert set(kept) <= set(mgt1.run("nodelist").split()), "it still reads"
     mgt1.power_off()
     mgt1.power_on()
-    wait_until(refused, 60, "the same after a restart of the server")
+    wait_until(refused, "the same after a restart of the server")
 
     disk.empty()
-    wait_until(lambda: define() == "", 40, "changes to be possible again")
+    wait_until(lambda: define() == "", "changes to be possible again")
     assert set(kept) <= set(mgt1.run("nodelist").split())
 
 
@@ -226,6 +227,6 @@ def test_f92_a_slow_disk_is_named_by_all_members(new_site):
             assert mgt2.join(mgt1, token).rc == 0
             site.settled([mgt1, mgt2])
             wait_until(lambda: all(any("the disk of mgt2 takes " in text for text in attention(m))
-                                   for m in (mgt1, mgt2)), 60, "both to name mgt2", every=0.2)
+                                   for m in (mgt1, mgt2)), "both to name mgt2", every=0.2)
         finally:
             slow.terminate()

@@ -11,6 +11,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.wait import wait_until
 from harness.wire import JSON, Session
 
@@ -322,7 +323,7 @@ def assert_copies_agree(world, members):
         stored.setdefault(node, {})[name] = key.value
     for member in members:
         for node in NODES:
-            wait_until(lambda m=member, n=node: shown(m, n) == stored[n], 15,
+            wait_until(lambda m=member, n=node: shown(m, n) == stored[n],
                        f"{member.title} to show of {node} what is in etcd: {stored[node]}")
 
 
@@ -334,7 +335,7 @@ def test_what_was_acknowledged_is_there_and_what_was_refused_is_not(world3, seed
     members = world3.collective(3)
     define(members[0])
     for member in members:
-        wait_until(lambda m=member: shown(m, NODES[-1]), 10, f"{member.title} to have the nodes")
+        wait_until(lambda m=member: shown(m, NODES[-1]), f"{member.title} to have the nodes")
     stop = threading.Event()
     clients = [Client(n, members[n % 3], seed, stop) for n in range(CLIENTS)]
     nemesis = Nemesis(world3, members, seed)
@@ -342,12 +343,12 @@ def test_what_was_acknowledged_is_there_and_what_was_refused_is_not(world3, seed
         client.start()
     nemesis.run(SECONDS)
     # on a busy machine it takes longer until there is enough to judge
-    wait_until(lambda: acknowledged(clients) > 10 * SECONDS or nemesis.run(2), 3 * SECONDS,
+    wait_until(lambda: acknowledged(clients) > 10 * SECONDS or nemesis.run(2),
                "enough writes to be acknowledged between the faults")
     stop.set()
     heal(world3, members)
     for client in clients:
-        client.join(60)
+        client.join(EVENTUALLY)
         assert not client.is_alive(), "a request hangs"
     writes = [write for client in clients for write in client.writes]
     counts = {o: sum(w.outcome == o for w in writes) for o in (ACKED, REFUSED, UNKNOWN, UNSENT)}

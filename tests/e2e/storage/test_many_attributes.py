@@ -175,7 +175,7 @@ def test_a_crash_during_a_rename_leaves_one_whole_node(member, when, name):
     member.kill()
     assert stored(site, f"nodes/{name}") == ports("a")
     assert len(site.etcd.list(site.key("nodes/"))) == COUNT + 2
-    wait_until(member.start().is_active, 60, "mgt1 to be back")
+    wait_until(member.start().is_active, "mgt1 to be back")
     member.knows(site.etcd.revision())
     assert member.run("nodelist") == name + "\n"
 
@@ -230,7 +230,7 @@ def test_a_confluent_follows_and_writes_and_another_is_fed(new_site, each_etcd, 
     site.run("nodedefine n2 collective.manager=mgt2", *words(ports("a")))
     site.run("noderename n2 n3")
     server.has("n3", f"net.port{COUNT - 1}.hostname", f"a-{COUNT - 1}")
-    wait_until(lambda: ports("a").items() <= program.nodes().get("n3", {}).items(), 30, "the program to be fed")
+    wait_until(lambda: ports("a").items() <= program.nodes().get("n3", {}).items(), "the program to be fed")
     changes = {name: {"value": value} for name, value in ports("b").items()}
     assert server.control("write", "_rpc_master_set_node_attributes", None, {"n3": changes}, False) is None
     assert stored(site, "nodes/n3") == ports("b")

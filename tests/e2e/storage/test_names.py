@@ -22,7 +22,7 @@ def member(new_site):
     one.enter = names.enter
     one.start()
     one.invite("mgt2")
-    wait_until(one.is_active, 15, "mgt1 to be active")
+    wait_until(one.is_active, "mgt1 to be active")
     yield one, names
     names.close()
 
@@ -36,9 +36,9 @@ def test_a_silent_name_server_costs_neither_the_lease_nor_leadership(member):
     asked = names.asked
     mgt1.process.signal(signal.SIGHUP)
     mgt1.network("refuse")
-    wait_until(lambda: names.asked > asked, 10, "the name to be looked up")
+    wait_until(lambda: names.asked > asked, "the name to be looked up")
     mgt1.network("pass")
-    wait_until(mgt1.is_active, 10, "mgt1 to reach etcd where it was")
+    wait_until(mgt1.is_active, "mgt1 to reach etcd where it was")
     holds_for(mgt1.is_active, 2 * mgt1.ttl, "mgt1 keeps its lease")
     assert mgt1.world.leader_history(since + 1) == [], "leadership never moved"
     # The question is still open when it ends.
@@ -52,4 +52,4 @@ def test_an_etcd_that_gets_another_address_is_found(member):
     proxy.move("127.0.0.3")
     requests = proxy.requests
     # libcurl would keep the old address for a minute
-    wait_until(lambda: proxy.requests > requests and mgt1.is_active(), 20, "mgt1 to find its etcd")
+    wait_until(lambda: proxy.requests > requests and mgt1.is_active(), "mgt1 to find its etcd", deadline=20)

@@ -29,7 +29,7 @@ def cut_off(shared_site, folder):
     yield mgt1
     mgt1.network("pass")
     mgt1.world.settled([mgt1, mgt2])
-    wait_until(lambda: mgt1.collective("show").err == "", 15, "what is shown to be fresh again")
+    wait_until(lambda: mgt1.collective("show").err == "", "what is shown to be fresh again")
     written = [key.key for key in mgt1.world.etcd.list(mgt1.world.key("nodes/"))]
     assert not [key for key in written if "n1/info.note" in key or "n2" in key], "it was refused for good"
     mgt1.run("nodeattrib n1 info.note=now")

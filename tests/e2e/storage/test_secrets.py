@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.wait import wait_until
 
 PASSWORD = "secret.hardwaremanagementpassword"
@@ -52,14 +53,14 @@ def test_no_secret_is_in_clear_in_etcd_nor_on_disk_nor_in_a_log(site, members):
     seen = [(kv.key, kv.value) for _, _, kv in site.etcd.history("/")]
     assert len(seen) > 10
     dump = subprocess.run([os.environ["ETCDCTL"], "--endpoints", site.cluster.members[0].url,
-                           "get", "--prefix", "/"], capture_output=True, text=True, timeout=20,
+                           "get", "--prefix", "/"], capture_output=True, text=True, timeout=EVENTUALLY,
                           check=True, env=dict(os.environ, ETCDCTL_API="3")).stdout
     assert "sealed:1:" in dump
     for agent in members:
         def written(agent=agent):
             copy = os.path.join(agent.state_dir, "copy")
             return any(b"sealed:1:" in data for _, data in files(copy))
-        wait_until(written, 10, "the copy to be on disk")
+        wait_until(written, "the copy to be on disk")
     for text in texts:
         assert text not in dump
         assert not [key for key, value in seen if text in value or text in key]
@@ -78,7 +79,7 @@ def test_passwords_are_kept_as_hashes_of_their_own_kind(site, members):
     assert raw(site, "nodes/n1/crypted.rootpassword") != root, "the salts differ"
     checked = subprocess.run(["openssl", "passwd", "-6", "-salt", root.split("$")[2],
                               HASHED["crypted.rootpassword"]],
-                             capture_output=True, text=True, timeout=20, check=True)
+                             capture_output=True, text=True, timeout=EVENTUALLY, check=True)
     assert checked.stdout.strip() == root
     for agent in members:
         assert "value" not in secret(agent, "n1", "crypted.rootpassword")
@@ -86,7 +87,7 @@ def test_passwords_are_kept_as_hashes_of_their_own_kind(site, members):
 
 def test_every_member_opens_what_any_has_sealed(site, members):
     for agent in members:
-        wait_until(lambda a=agent: "value" in secret(a, "n1"), 5, "the values to be there")
+        wait_until(lambda a=agent: "value" in secret(a, "n1"), "the values to be there")
         for name, text in VALUES.items():
             assert secret(agent, "n1", name) == {"value": text}
 
@@ -106,11 +107,11 @@ def test_a_value_that_was_moved_or_changed_does_not_open(site, members):
                 if why not in answer.get("error", ""):
                     raise AssertionError(answer)
                 return True
-            wait_until(refused, 5, f"'{why}' to be said of {value[:40]!r}")
+            wait_until(refused, f"'{why}' to be said of {value[:40]!r}")
             assert secret(agent, "n1", COMMUNITY) == {"value": VALUES[COMMUNITY]}
     site.etcd.put(site.key(f"nodes/n1/{PASSWORD}"), good[PASSWORD])
     for agent in members:
-        wait_until(lambda a=agent: secret(a, "n1") == {"value": VALUES[PASSWORD]}, 5, "it to open")
+        wait_until(lambda a=agent: secret(a, "n1") == {"value": VALUES[PASSWORD]}, "it to open")
 
 
 def test_passwords_that_are_in_etcd_in_clear_are_sealed_by_command(site, members):
@@ -119,8 +120,7 @@ def test_passwords_that_are_in_etcd_in_clear_are_sealed_by_command(site, members
              "groups/rack1/Custom.nodesecret.pdu": "clear 3"}
     for path, value in clear.items():
         site.etcd.put(site.key(path), value)
-    wait_until(lambda: "custom.NodeSecret.bmc: the value is not sealed" in first.text, 5,
-               "the agent to have seen it")
+    wait_until(lambda: "custom.NodeSecret.bmc: the value is not sealed" in first.text, "the agent to have seen it")
     for name in ("custom.NodeSecret.bmc", "CUSTOM.nodesecret.bmc", "Secret.ipmikg"):
         frames = first.request("update", "/noderange/n1/attributes/current", {name: "clear 4"})
         assert any("errorcode" in frame for frame in frames), frames

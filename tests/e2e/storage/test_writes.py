@@ -21,11 +21,11 @@ def group(member, name, **attributes):
 
 
 def update(member, nodes, **attributes):
-    return member.request("update", f"/noderange/{nodes}/attributes/all", attributes, timeout=40)
+    return member.request("update", f"/noderange/{nodes}/attributes/all", attributes)
 
 
 def remove(member, path):
-    return member.request("delete", path, timeout=40)
+    return member.request("delete", path)
 
 
 def error(frames):
@@ -79,10 +79,11 @@ def test_what_was_written_is_read_next(pair):
 def test_the_other_member_sees_it_soon(pair):
     one, two = pair
     tidy(create(one, "seen1-seen20"))
-    wait_until(lambda: value(two, "seen20", "id.index") is not None, 5, "the other to see it")
+    # A change reaches the other member promptly, even on a busy machine.
+    wait_until(lambda: value(two, "seen20", "id.index") is not None, "the other to see it", deadline=5)
     tidy(update(two, "seen1-seen20", **{"info.note": "there"}))
     assert value(two, "seen7", "info.note") == "there"
-    wait_until(lambda: value(one, "seen7", "info.note") == "there", 5, "the first to see it")
+    wait_until(lambda: value(one, "seen7", "info.note") == "there", "the first to see it", deadline=5)
 
 
 def test_one_command_reserves_the_numbers_that_it_needs(pair):
@@ -99,7 +100,7 @@ def test_numbers_are_given_out_once(pair):
     at_once(*[lambda m=m, i=i: tidy(create(m, f"idx{i}a-idx{i}a,idx{i}b"))
               for i in range(8) for m in [(one, two)[i % 2]]])
     tidy(update(one, "idx0a", **{"info.note": "last"}))
-    wait_until(lambda: value(two, "idx0a", "info.note") == "last", 5, "both to see all")
+    wait_until(lambda: value(two, "idx0a", "info.note") == "last", "both to see all")
     numbers = [value(two, f"idx{i}{x}", "id.index") for i in range(8) for x in "ab"]
     assert len(set(numbers)) == 16, numbers
 
@@ -116,7 +117,7 @@ def test_nodes_that_two_members_define_at_once_are_created_once(pair):
 def test_different_attributes_of_one_node_both_win(pair):
     one, two = pair
     tidy(create(one, "both1"))
-    wait_until(lambda: current(two, "both1"), 5, "the other to see it")
+    wait_until(lambda: current(two, "both1"), "the other to see it")
     for i in range(20):
         a, b = at_once(lambda i=i: update(one, "both1", **{"info.note": f"a{i}"}),
                        lambda i=i: update(two, "both1", **{"location.room": f"b{i}"}))
@@ -124,14 +125,14 @@ def test_different_attributes_of_one_node_both_win(pair):
         for member in (one, two):
             wait_until(lambda m=member, i=i: (value(m, "both1", "info.note"),
                                               value(m, "both1", "location.room")) ==
-                       (f"a{i}", f"b{i}"), 5, "both to be there")
+                       (f"a{i}", f"b{i}"), "both to be there")
 
 
 def test_of_one_attribute_the_last_wins_and_both_agree(pair):
     one, two = pair
     world = one.world
     tidy(create(one, "last1"))
-    wait_until(lambda: current(two, "last1"), 5, "the other to see it")
+    wait_until(lambda: current(two, "last1"), "the other to see it")
     for i in range(20):
         a, b = at_once(lambda i=i: update(one, "last1", **{"info.note": f"a{i}"}),
                        lambda i=i: update(two, "last1", **{"info.note": f"b{i}"}))
@@ -139,7 +140,7 @@ def test_of_one_attribute_the_last_wins_and_both_agree(pair):
     final = world.etcd.get(world.key("nodes/last1/info.note")).value
     assert final in ("a19", "b19")
     for member in (one, two):
-        wait_until(lambda m=member: value(m, "last1", "info.note") == final, 5, "all to agree")
+        wait_until(lambda m=member: value(m, "last1", "info.note") == final, "all to agree")
 
 
 def test_prepend_and_remove_never_lose_the_others_change(pair):
@@ -149,7 +150,7 @@ def test_prepend_and_remove_never_lose_the_others_change(pair):
     for name in names:
         tidy(group(one, name))
     tidy(create(one, "pre1", groups=",".join(names[6:])))
-    wait_until(lambda: current(two, "pre1"), 5, "the other to see it")
+    wait_until(lambda: current(two, "pre1"), "the other to see it")
     jobs = [lambda m=m, n=n: update(m, "pre1", groups={"prepend": n})
             for m, n in zip([one, two] * 3, names[:6])]
     jobs += [lambda m=m, n=n: update(m, "pre1", groups={"remove": n})
@@ -166,7 +167,7 @@ def test_a_delete_against_writes_leaves_no_orphans(pair):
     for i in range(15):
         name = f"orphan{i}"
         tidy(create(one, name))
-        wait_until(lambda n=name: current(two, n), 5, "the other to see it")
+        wait_until(lambda n=name: current(two, n), "the other to see it")
         gone, wrote = at_once(lambda n=name: remove(one, f"/nodes/{n}"),
                               lambda n=name: update(two, n, **{"info.note": "x",
                                                                "location.room": "y"}))
@@ -183,7 +184,7 @@ def test_a_group_is_gone_from_all_nodes_when_it_is_deleted(pair):
     tidy(group(one, "goner"))
     tidy(create(one, "gone1-gone40", groups="goner"))
     tidy(create(one, "late1-late10"))
-    wait_until(lambda: current(two, "late10"), 5, "the other to see it")
+    wait_until(lambda: current(two, "late10"), "the other to see it")
     frames, *others = at_once(
         lambda: remove(one, "/nodegroups/goner"),
         *[lambda i=i: update(two, f"late{i}", groups={"prepend": "goner"})
@@ -220,9 +221,9 @@ def test_who_goes_away_is_served_all_the_same(pair):
     with one.session() as session:
         session.send({"operation": "update", "path": "/noderange/away1-away500/attributes/all",
                       "parameters": {"info.note": "left"}})
-        wait_until(lambda: world.etcd.get(world.key("nodes/away1/info.note")), 5, "it to begin")
+        wait_until(lambda: world.etcd.get(world.key("nodes/away1/info.note")), "it to begin")
     wait_until(lambda: len([k for k in world.etcd.list(world.key("nodes/away"))
-                            if k.key.endswith("/info.note")]) == 500, 10, "it to be completed")
+                            if k.key.endswith("/info.note")]) == 500, "it to be completed")
 
 
 def test_secrets_are_shown_to_root_only_and_are_not_in_etcd(pair):
@@ -234,8 +235,7 @@ def test_secrets_are_shown_to_root_only_and_are_not_in_etcd(pair):
     for key in world.etcd.list(world.key("")):
         assert SECRET not in key.value, key
     assert world.etcd.get(world.key("nodes/sec1/crypted.rootpassword")).value.startswith("$6$")
-    wait_until(lambda: "secret.hardwaremanagementpassword" in current(two, "sec1"), 5,
-               "the other to see it")
+    wait_until(lambda: "secret.hardwaremanagementpassword" in current(two, "sec1"), "the other to see it")
     for member in (one, two):
         assert current(member, "sec1")["secret.hardwaremanagementpassword"] == {"isset": True}
         assert member.ask("secret", node="sec1",
@@ -311,7 +311,7 @@ def test_a_stop_answers_what_is_under_way(world):
         threads = [threading.Thread(target=write, args=(f"n{n}",)) for n in range(1, 7)]
         for thread in threads:
             thread.start()
-        wait_until(lambda last=last: len(last) == 6, 10, "all to write")
+        wait_until(lambda last=last: len(last) == 6, "all to write")
         assert one.term() == 0
         for thread in threads:
             thread.join()

@@ -67,7 +67,7 @@ def wait_for_use(room, what, deadline, excused=frozenset()):
         failed = room.users.use() - excused
         assert not failed, sorted(failed)
         return True
-    wait_until(works, deadline, what, every=2)
+    wait_until(works, what, deadline=deadline, every=2)
 
 
 def judge_stop(room, server, failed):
@@ -94,7 +94,7 @@ def judge_writes(room):
             lacking = ledger.lacking(server, names)
             assert not lacking, lacking
             return True
-        wait_until(has_all, NOTICE, f"{server} to have the {len(names)} acknowledged writes", every=1)
+        wait_until(has_all, f"{server} to have the {len(names)} acknowledged writes", deadline=NOTICE, every=1)
     if names:
         room.members[0].boot.type(f"nodeattrib probe -c {' '.join(names)}")
     for name in names:

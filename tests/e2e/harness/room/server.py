@@ -10,7 +10,7 @@ import subprocess
 from .. import confluent_machine, standin_machine
 from ..clock import PRELOADED, Clock
 from ..confluent import CONFLUENT
-from ..confluent_steps import DEADLINE, repeat
+from ..confluent_steps import repeat
 from ..etcd import etcd_binary
 from ..machine import RELEASE
 from ..real_nodes import APACHE, FILES, HTTPD, WANTED
@@ -138,7 +138,7 @@ class Server:
         if not self.boot:
             self.room.note(f"{self} is switched on")
             self.boot = Boot(self)
-        wait_until(lambda: self.boot.ask("systemctl", "is-active", "basic.target")[0] == 0, DEADLINE,
+        wait_until(lambda: self.boot.ask("systemctl", "is-active", "basic.target")[0] == 0,
                    f"{self} to boot", every=0.3)
 
     def power_off(self):
@@ -153,7 +153,7 @@ class Server:
     def shut_down(self):
         if self.boot:
             self.attempt("systemctl --no-block poweroff")
-            wait_until(lambda: not self.boot.process.running, 3 * DEADLINE, f"{self} to shut down", every=0.3)
+            wait_until(lambda: not self.boot.process.running, f"{self} to shut down", every=0.3)
             self.power_off()
 
     def attempt(self, line):

@@ -14,7 +14,7 @@ import time
 
 from ..confluent import BMC_PASSWORD, BMC_USER, CONFLUENT
 from ..confluent_machine import Room
-from ..confluent_steps import DEADLINE, repeat
+from ..confluent_steps import repeat
 from ..installer import together
 from ..netns import Host
 from ..process import Process
@@ -33,7 +33,7 @@ class Mounts:
 
     def __init__(self):
         self.holder = Process("mounts", ["unshare", "--mount", "sh", "-c", "echo ready; exec sleep infinity"])
-        self.holder.wait_for_line("ready", DEADLINE)
+        self.holder.wait_for_line("ready")
         self.enter = ["nsenter", "--mount", f"--target={self.holder.pid}", "--"]
 
     def run(self, script):
@@ -92,7 +92,7 @@ class MachineRoom(Room):
         share.mkdir(parents=True)
         os.chown(files, CONFLUENT_UID, CONFLUENT_UID)
         process = Process("bindfs", [*self.mounts.enter, "bindfs", "-f", str(files), str(share)])
-        wait_until(lambda: os.path.ismount(self.mounts.path(share)), DEADLINE, "the share")
+        wait_until(lambda: os.path.ismount(self.mounts.path(share)), "the share")
         return process
 
     def new_server(self, name, is_head=True):
