@@ -252,12 +252,23 @@ unpack_go_packages() {
 	done
 }
 
-# etcd 3.5 gives the streams between its members their timeouts by Transport.Dial, which Go ignores because DialContext is
-# set, too. A stream then outlasts a cut of the network, and is silent until TCP's next retransmission, for up to two minutes.
+# insert_line FILE PATTERN CODE: adds a line of Go before the only line that matches.
+insert_line() {
+	[ "$(grep -c "$2" "$1")" = 1 ] || die "$1 has changed: adapt patch_etcd, or remove the patch if etcd has the fix"
+	sed -i "/$2/i $3 // changed for collective" "$1"
+}
+
 patch_etcd() {
-	file=$folder/root/usr/share/gocode/src/go.etcd.io/etcd/client/pkg/transport/timeout_transport.go
-	[ "$(grep -c '^	tr\.Dial = ' "$file")" = 1 ] || die "$file has changed: adapt patch_etcd, or remove it if etcd has the fix"
-	sed -i 's|^	tr\.Dial = |	tr.DialContext = nil // changed for collective\n&|' "$file"
+	transport=$folder/root/usr/share/gocode/src/go.etcd.io/etcd/client/pkg/transport
+	# etcd gives the streams between its members their timeouts by Transport.Dial, which Go ignores because DialContext is set,
+	# too. A stream then outlasts a cut of the network, and is silent until TCP's next retransmission, for up to two minutes.
+	insert_line "$transport/timeout_transport.go" '^	tr\.Dial = ' 'tr.DialContext = nil'
+	# GHSA-6vch-q96h-7gc3: a connection that never completes its TLS handshake stays open for ever. etcd 3.5.33 has the fix.
+	listener=$transport/listener_tls.go
+	! grep -q SetDeadline "$listener" || die "$listener has a deadline now: remove that part of patch_etcd"
+	insert_line "$listener" '^	"sync"$' '"time"'
+	insert_line "$listener" 'herr := tlsConn\.Handshake()$' 'conn.SetDeadline(time.Now().Add(10 * time.Second))'
+	insert_line "$listener" 'delete(pending, conn)$' 'conn.SetDeadline(time.Time{})'
 }
 
 # etcd_from_debian PACKAGE PIN
