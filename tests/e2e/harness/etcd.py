@@ -33,6 +33,13 @@ def etcd_version(binary):
     return re.search(r"etcd Version: (\S+)", text).group(1)
 
 
+def restore_snapshot(snapshot, *options):
+    """Makes a data folder of it. etcdutl came with etcd 3.5, and from 3.6 on etcdctl can't restore."""
+    etcdutl = shutil.which("etcdutl", path=os.path.dirname(etcd_binary()))
+    subprocess.run([etcdutl or os.environ.get("ETCDCTL") or "etcdctl", "snapshot", "restore", snapshot, *options],
+                   env=dict(os.environ, ETCDCTL_API="3"), capture_output=True, timeout=EVENTUALLY, check=True)
+
+
 class Etcd:
     """One member. start() again after kill() restarts it on its data."""
 

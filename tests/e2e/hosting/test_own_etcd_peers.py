@@ -11,6 +11,7 @@ import subprocess
 
 import pytest
 
+from harness.etcd import restore_snapshot
 from harness.findings import wait_finding
 from harness.load import judge_clusters
 from harness.networks import Namespaces
@@ -155,11 +156,9 @@ def rescue(member, others):
     collective = field(member, "id")[0]
     url, token = f"https://{address(member)}:13003", f"{collective}-1"
     data, made = member.etcd_path("data"), member.etcd_path("restored")
-    subprocess.run(
-        ["etcdctl", "snapshot", "restore", f"{data}/member/snap/db", "--skip-hash-check", "--name", member.title,
-         "--initial-cluster", f"{member.title}={url}", "--initial-advertise-peer-urls", url,
-         "--initial-cluster-token", token, "--data-dir", made],
-        env={**os.environ, "ETCDCTL_API": "3"}, capture_output=True, text=True, check=True)
+    restore_snapshot(f"{data}/member/snap/db", "--skip-hash-check", "--name", member.title,
+                     "--initial-cluster", f"{member.title}={url}", "--initial-advertise-peer-urls", url,
+                     "--initial-cluster-token", token, "--data-dir", made)
     os.rename(data, member.etcd_path("data-given-up"))
     os.rename(made, data)
     with open(member.etcd_path("etcd.json"), encoding="utf-8") as f:

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
+from harness.etcd import restore_snapshot
 from harness.findings import findings
 from harness.hosting import External
 from harness.networks import Namespaces
@@ -162,21 +163,19 @@ def test_a_load_balancer_counts_for_the_servers_behind_it(new_site, auth):
 
 @pytest.mark.takes(10)
 def test_a_server_that_was_restored_from_an_older_snapshot_than_the_others(world3):
-    def etcdctl(*words):
-        subprocess.run([os.environ.get("ETCDCTL") or "etcdctl", *words], check=True, capture_output=True,
-                       timeout=EVENTUALLY,
-                       cwd=world3.folder, env=dict(os.environ, ETCDCTL_API="3"))
-
     cluster = world3.cluster
     e1, e2, e3 = cluster.members
     for name in ("older", "newer"):
         cluster.client.put("/other", name)
-        etcdctl("--endpoints", e1.url, "snapshot", "save", name)
+        subprocess.run([os.environ.get("ETCDCTL") or "etcdctl", "--endpoints", e1.url, "snapshot", "save", name],
+                       check=True, capture_output=True, timeout=EVENTUALLY, cwd=world3.folder,
+                       env=dict(os.environ, ETCDCTL_API="3"))
     cluster.shut_down()
     for server in cluster.members:
         server.wipe()
-        etcdctl("snapshot", "restore", "older" if server is e3 else "newer", "--name", server.name, "--data-dir",
-                server.data, "--initial-cluster", cluster.initial, "--initial-advertise-peer-urls", server.peer_url)
+        restore_snapshot(os.path.join(world3.folder, "older" if server is e3 else "newer"), "--name", server.name,
+                         "--data-dir", server.data, "--initial-cluster", cluster.initial,
+                         "--initial-advertise-peer-urls", server.peer_url)
     cluster.start()
     first, _ = pair(world3, [e1, e2])
     assert can_stop(first).rc == 1
