@@ -4,11 +4,11 @@ import base64
 import copy
 import hashlib
 import json
-import os
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from .standin import Nodes
+from .paths import E2E
 
 VERSIONS = ("3.15.6", "4.0.0")
 ROLES = ("Administrator", "Operator", "Monitor", "Stub")
@@ -17,7 +17,7 @@ MANAGER, CANDIDATES = "collective.manager", "collective.managercandidates"
 
 def recorded(version):
     """See ../recorded/README."""
-    path = os.path.join(os.path.dirname(__file__), "..", "recorded", f"confluent-{version}.json")
+    path = E2E / "recorded" / f"confluent-{version}.json"
     with open(path, encoding="ascii") as f:
         return json.load(f)
 

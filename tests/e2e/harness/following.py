@@ -21,6 +21,7 @@ from .ports import free_port
 from .process import Service, check_services
 from .wait import holds_for, wait_until
 from .wire import Session
+from .paths import E2E
 
 
 def make_certificate(folder):
@@ -100,7 +101,7 @@ class Server:
     def start_confluent(self):
         return Service("confluent", [*self.agent.enter, sys.executable, "-m", "harness.follower", self.socket,
                                      self.folder, str(self.port), str(self.agent.port), self.version],
-                       cwd=os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+                       cwd=E2E)
 
     def connect(self, address="127.0.0.1", folder=None):
         """TLS from this server to its agent's port, with the certificate in that folder."""

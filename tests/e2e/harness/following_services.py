@@ -14,6 +14,7 @@ from .process import Service
 from .services import BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
 from .wait import wait_until
 from .wire import Session
+from .paths import E2E
 
 FOLLOWER_DROP_IN = "confluent-follower.service.conf"
 PORT = 13014  # below the ports that other tests get; recorded sites take turns
@@ -86,7 +87,7 @@ class FollowingServices(Services):
         os.makedirs(os.path.dirname(self.socket), exist_ok=True)
         self.processes[CONFLUENT] = Service("confluent", [
             *self.enter_network, sys.executable, "-m", "harness.follower", self.socket, server.config_dir, str(PORT),
-            str(server.port), "3.15.6"], cwd=pathlib.Path(__file__).parents[1])
+            str(server.port), "3.15.6"], cwd=E2E)
         self.group.add(self.processes[CONFLUENT])
         wait_until(lambda: self.control("state")["following"], "confluent to follow")
         # confluent writes its list of members when it has loaded the database

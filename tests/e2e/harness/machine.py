@@ -20,10 +20,11 @@ from .netns import why_not as why_no_hosts
 from .process import Process
 from .required import missing
 from .wait import wait_until
+from .paths import TOP
 
 PACKAGES = os.environ.get("PACKAGES", "")
 RELEASE = os.environ.get("RELEASE", "")
-HOOKS_PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "hooks.md")
+HOOKS_PAGE = TOP / "docs/hooks.md"
 ENTER = ["-m", "-u", "-i", "-n", "-p", "-C", "-r", "-w"]
 ENVIRONMENT = ["env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", "TERM=dumb"]
 

@@ -18,9 +18,10 @@ from .etcd import Etcd
 from .etcdclient import b64
 from .ports import free_port
 from .required import missing
+from .paths import E2E
 
 RELEASED = os.environ.get("RELEASED")
-FOLDER = os.path.join(os.path.dirname(__file__), "..", "released")
+FOLDER = os.path.join(E2E, "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
 LAST = "0.7.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
 # The mark for a test in which confluent follows the bridge of a release.

@@ -26,6 +26,7 @@ from .conversations import recorded
 from .process import Service
 from .wait import wait_until
 from .wire import DESCRIPTOR, JSON, TEXT, Session
+from .paths import E2E
 
 # Where confluent lists its jobs; the first three are below a node.
 FIRMWARE, MEDIA, SUPPORT = "inventory/firmware/updates/active", "media/uploads", "support/servicedata"
@@ -43,9 +44,8 @@ class StandIn:
         self.start()
 
     def start(self):
-        here = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
         self.process = Service(f"hardware {self.path}",
-                               [sys.executable, "-m", "harness.standin", self.path, *self.args], cwd=here)
+                               [sys.executable, "-m", "harness.standin", self.path, *self.args], cwd=E2E)
         wait_until(self.answers, "the stand-in for confluent to answer")
 
     def answers(self):

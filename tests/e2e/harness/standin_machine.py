@@ -1,16 +1,14 @@
 """A booted machine (machine.py) on which systemd runs a stand-in for confluent."""
 
 import base64
-import glob
 import json
-import os
 
 import pytest
 
-import harness
 from .machine import Machine, require_machines
 from .netns import Wire
 from .wait import wait_until
+from .paths import E2E
 
 # As confluent's own unit has it; the stand-in does not notify systemd.
 UNIT = """
@@ -81,13 +79,18 @@ for name, content in files.items():
 """
 
 
+def copy_sources(machine, *patterns):
+    """Copies files of tests/e2e to the folder in which the machine runs the stand-ins."""
+    for pattern in patterns:
+        for path in E2E.glob(pattern):
+            machine.write(f"/opt/standin/{path.relative_to(E2E)}", path.read_text(encoding="utf-8"))
+
+
 class Server(Machine):
     def place(self):
         """Installs confluent, and does not start it."""
-        folder = os.path.dirname(harness.__file__)
-        for name in ("__init__", "standin", "conversations", "process", "wait", "wire"):
-            with open(os.path.join(folder, name + ".py"), encoding="utf-8") as f:
-                self.write(f"/opt/standin/harness/{name}.py", f.read())
+        copy_sources(self, "harness/**/__init__.py", "harness/standin.py", "harness/conversations.py",
+                     "harness/paths.py", "harness/process.py", "harness/wait.py", "harness/wire.py")
         self.write("/opt/standin/ask.py", ASK)
         self.write("/etc/systemd/system/confluent.service", UNIT)
         self.shell("useradd -r confluent; systemctl daemon-reload")
@@ -162,10 +165,7 @@ def interrupted(server, command):
 
 def make_follower(machine):
     """Lets the machine's confluent follow an agent from its next start on."""
-    folder = os.path.dirname(harness.__file__)
-    for path in glob.glob(f"{folder}/follower*.py") + glob.glob(f"{folder}/../recorded/*.json"):
-        with open(path, encoding="utf-8") as f:
-            machine.write(os.path.join("/opt/standin/harness", os.path.relpath(path, folder)), f.read())
+    copy_sources(machine, "harness/follower*.py", "recorded/*.json")
     machine.write("/opt/confluent/bin/confluent", CONFLUENT, "0755")
     machine.write("/opt/confluent/bin/confluentdbutil", DBUTIL, "0755")
     machine.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID}")

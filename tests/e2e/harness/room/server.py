@@ -15,6 +15,7 @@ from ..etcd import etcd_binary
 from ..machine import RELEASE
 from ..real_nodes import APACHE, FILES, HTTPD, WANTED
 from ..wait import wait_until
+from ..paths import E2E
 
 DATA = "/var/lib/collectived", "/var/lib/collectived-etcd"
 LOGS = "/var/log/confluent"
@@ -75,7 +76,7 @@ class Boot(confluent_machine.Server):
             files, binds = super().software()
             files |= {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD + WANTED}
             return files, binds
-        return dict(STAND_IN), [f"--bind-ro={pathlib.Path(__file__).parents[2]}:/opt/standin",
+        return dict(STAND_IN), [f"--bind-ro={E2E}:/opt/standin",
                                 f"--bind-ro={self.room.folder}/built:/srv/built"]
 
     def software(self):
