@@ -1,7 +1,7 @@
 #!/bin/sh
 # packages.sh BUILD FOLDER: makes the packages in BUILD, a configured folder, and puts them into FOLDER, with a small
 # Debian beside them that has all they need and what the tests run with them, but not the package itself. Tests
-# start it as a machine with systemd (tests/e2e/harness/machine.py).
+# start it as a machine with systemd (tests/e2e/harness/machines/machine.py).
 set -eu
 build=$1
 mkdir -p "$2"

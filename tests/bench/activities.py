@@ -18,11 +18,11 @@ from typing import Iterator, NamedTuple
 from clients import Failure, Node, expect_ok, https
 from comparison import GIVE_UP, Attempt
 from following import BMCS, Server, ask, power_works, run, start_bmcs
-from harness.confluent import at_debug_socket
-from harness.installer_kinds import ENTERPRISE_LINUX, IMAGE, KINDS
-from harness.paths import E2E
-from harness.serial import Serial
-from harness.wait import Timeout, wait_until
+from harness.base.paths import E2E
+from harness.base.wait import Timeout, wait_until
+from harness.confluent.real import at_debug_socket
+from harness.confluent.serial import Serial
+from harness.deployment.installer_kinds import ENTERPRISE_LINUX, IMAGE, KINDS
 from installing import GATEWAY, having
 from rack_site import HEAD, RECOVERY, RackSite, listed
 from redfish import SlowBmc
@@ -258,7 +258,7 @@ class Power(Command):
 import json, os, pwd, sys
 tests, user, path, node = sys.argv[1:]
 sys.path.insert(0, tests)
-from harness.wire import Session
+from harness.member.wire import Session
 os.setuid(pwd.getpwnam(user).pw_uid)
 print(json.dumps(Session(path, None).ask("update", f"/noderange/{node}/power/state", {"state": "on"})[-1]))
 """

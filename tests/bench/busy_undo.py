@@ -8,7 +8,7 @@ import glob
 import os
 
 from common import TIMEOUT, command, default_site, duration, header, resident_mib, row, spread
-from harness.own import Server
+from harness.etcd.own import Server
 from shutdown import Writes
 
 ROUNDS = 15

@@ -1,5 +1,6 @@
 """Nodes of rack 1 on the network. Each step has the timeouts of the program that a real node uses for it, and repeats
-only what that program or its script repeats (harness/installer_kinds.py). A step that fails raises Failure."""
+only what that program or its script repeats (harness/deployment/installer_kinds.py).
+A step that fails raises Failure."""
 
 import base64
 import contextlib
@@ -19,8 +20,8 @@ import time
 import uuid
 
 from following import NETWORK, plug, run
-from harness.installer_kinds import APICLIENT, CLORTHO, CURL, ENTERPRISE_LINUX, KEY_TIMEOUTS
-from harness.node_key import Handshake, Refused
+from harness.deployment.installer_kinds import APICLIENT, CLORTHO, CURL, ENTERPRISE_LINUX, KEY_TIMEOUTS
+from harness.deployment.node_key import Handshake, Refused
 from installing import GATEWAY, HTTP_TIMEOUT, KEY_PAUSES, KEY_TIMEOUT, make_keys, node_address
 from rack_site import CANDIDATES, CERTIFICATE, NODE_UUID, RECOVERY
 

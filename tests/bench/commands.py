@@ -12,10 +12,10 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness.agent import spawn_command  # noqa: E402 needs the path above
-from harness.etcd import EtcdCluster  # noqa: E402 needs the path above
+from harness.base.wait import wait_until  # noqa: E402 needs the path above
+from harness.etcd.cluster import EtcdCluster  # noqa: E402 needs the path above
+from harness.member.agent import spawn_command  # noqa: E402 needs the path above
 from harness.site import Site  # noqa: E402 needs the path above
-from harness.wait import wait_until  # noqa: E402 needs the path above
 
 TIMEOUT = 3600  # seconds; the commands are to end by themselves
 

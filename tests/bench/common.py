@@ -11,10 +11,10 @@ from typing import Iterator, Sequence
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness.agent import spawn_command  # noqa: E402 needs the path above
-from harness.own import Server  # noqa: E402 needs the path above
+from harness.base.wait import wait_until  # noqa: E402 needs the path above
+from harness.etcd.own import Server  # noqa: E402 needs the path above
+from harness.member.agent import spawn_command  # noqa: E402 needs the path above
 from harness.site import Site  # noqa: E402 needs the path above
-from harness.wait import wait_until  # noqa: E402 needs the path above
 
 TIMEOUT = 900  # seconds, for anything
 SHIPPED_TTL = 6  # seconds; tests have a longer one

@@ -14,7 +14,7 @@ from typing import Callable, NamedTuple, Sequence
 import faults
 from clients import Failure, Node
 from following import Server
-from harness.wait import Timeout
+from harness.base.wait import Timeout
 from preflight import TOOLS
 from rack_site import Member, RackSite, server_names
 

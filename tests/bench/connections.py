@@ -6,9 +6,9 @@ import time
 from typing import Callable
 
 from common import SHIPPED_TTL, TIMEOUT, command, duration, header, resident_mib, row
+from harness.base.wait import wait_until
+from harness.member.wire import Session, crowd
 from harness.site import Site
-from harness.wait import wait_until
-from harness.wire import Session, crowd
 
 REQUESTS: dict[str, Callable[[str], dict]] = {
     "read a node": lambda node: {"operation": "retrieve", "path": f"/nodes/{node}/attributes/current"},

@@ -10,9 +10,9 @@ import time
 import urllib.request
 
 from common import TIMEOUT, default_site, duration, header, row
-from harness.networks import Namespaces
-from harness.own import Server
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.own import Server
+from harness.network.networks import Namespaces
 
 ENTRIES = 10500  # After CLUSTER_SNAPSHOT_COUNT entries etcd trims its log, so a learner needs a snapshot.
 

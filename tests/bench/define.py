@@ -22,12 +22,12 @@ from typing import Callable, Dict, List, Tuple
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 import following  # noqa: E402 needs the path above
-from harness.agent import spawn_command  # noqa: E402 needs the path above
-from harness.etcdclient import b64  # noqa: E402 needs the path above
-from harness.own import Server  # noqa: E402 needs the path above
+from harness.base.wait import wait_until  # noqa: E402 needs the path above
+from harness.etcd.etcdclient import b64  # noqa: E402 needs the path above
+from harness.etcd.own import Server  # noqa: E402 needs the path above
+from harness.member.agent import spawn_command  # noqa: E402 needs the path above
+from harness.member.wire import Session  # noqa: E402 needs the path above
 from harness.site import Site  # noqa: E402 needs the path above
-from harness.wait import wait_until  # noqa: E402 needs the path above
-from harness.wire import Session  # noqa: E402 needs the path above
 
 TIMEOUT = 120  # seconds, for anything
 OPERATIONS = 128  # in a transaction: etcd's limit

@@ -8,10 +8,10 @@ import statistics
 import sys
 
 from common import TIMEOUT, header, row, spread
-from harness.agent import COMMAND
-from harness.follower_discovery import devices, mac
-from harness.hosting import External
+from harness.etcd.hosting import External
+from harness.member.agent import COMMAND
 from harness.site import Site
+from harness.standins.follower_discovery import devices, mac
 
 RATIO_MAX = 1.5
 SINGLE, ONE, SPREAD, SHARED = "one member", "`--all`, one has all", "each has a third", "each has all"

@@ -17,11 +17,11 @@ import time
 import typing
 
 from common import spread
-from harness import detached
-from harness.etcdclient import Key, b64, prefix_end
-from harness.own import Server
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.etcdclient import Key, b64, prefix_end
+from harness.etcd.own import Server
 from harness.site import Site
-from harness.wait import wait_until
 
 TTL = 6  # the default
 

@@ -22,7 +22,7 @@ import time
 from typing import Callable, NamedTuple
 
 from following import TIMEOUT, Server, run
-from harness import detached
+from harness.etcd import detached
 from rack_site import RackSite
 
 ALL = "all"

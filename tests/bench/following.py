@@ -24,9 +24,9 @@ import threading
 import time
 
 from common import cpu_seconds, header, row, spread
-from harness.confluent import BMC_PASSWORD, BMC_USER, INSTALL, PLACES, Bmc
-from harness.wait import Timeout, wait_until
-from harness.wire import Session
+from harness.base.wait import Timeout, wait_until
+from harness.confluent.real import BMC_PASSWORD, BMC_USER, INSTALL, PLACES, Bmc
+from harness.member.wire import Session
 
 NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"

@@ -10,7 +10,7 @@ from typing import Iterator
 
 from common import (TIMEOUT, command, cpu_seconds, database, default_site, duration, header, longest_stall,
                     resident_mib, row, start, stop)
-from harness.own import Server
+from harness.etcd.own import Server
 from harness.site import Site
 
 ATTRIBUTES = "collective.manager=mgt1 collective.managercandidates=mgt1,mgt2 location.rack=r{n1/40} custom.owner=nobody"

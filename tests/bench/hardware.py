@@ -9,10 +9,10 @@ import statistics
 import time
 
 from common import cpu_seconds, default_site, duration, header, row
-from harness.hardware import managed, states, with_programs
-from harness.standin import StandIn
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.wait import wait_until
+from harness.confluent.hardware import managed, states, with_programs
+from harness.member.wire import Session
+from harness.standins.standin import StandIn
 
 WARM_UP = 20
 HOP_BAR = 0.002  # seconds

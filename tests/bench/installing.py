@@ -34,8 +34,8 @@ from typing import NamedTuple, Sequence
 
 from common import cpu_seconds, duration, header, row
 from following import GROUP, NAMES, NETWORK, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, run, write
-from harness.node_key import ACCEPTED, ECHO, END, GREETING, HASH, NAME, NONCE, field
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.deployment.node_key import ACCEPTED, ECHO, END, GREETING, HASH, NAME, NONCE, field
 
 SUBNET = "10.78"  # of the nodes; routed, because a thousand neighbours would overflow the kernel's table
 GATEWAY = f"{NETWORK}.254"  # this program's address among the servers

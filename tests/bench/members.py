@@ -14,11 +14,11 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
-from harness import detached  # noqa: E402 needs the path above
-from harness.own import Server  # noqa: E402 needs the path above
+from harness.base.wait import wait_until  # noqa: E402 needs the path above
+from harness.etcd import detached  # noqa: E402 needs the path above
+from harness.etcd.own import Server  # noqa: E402 needs the path above
+from harness.etcd.traffic import Traffic  # noqa: E402 needs the path above
 from harness.site import Site  # noqa: E402 needs the path above
-from harness.traffic import Traffic  # noqa: E402 needs the path above
-from harness.wait import wait_until  # noqa: E402 needs the path above
 
 TTL = 6  # the default
 MEMBERS_MAX = 500

@@ -7,10 +7,10 @@ import time
 from typing import NamedTuple
 
 from common import command, database, default_site, duration, header, longest_stall, row, spread, start, stop
-from harness.own import Server
+from harness.base.wait import wait_until
+from harness.etcd.own import Server
+from harness.member.wire import Session
 from harness.site import Site
-from harness.wait import wait_until
-from harness.wire import Session
 from own_etcd import Losses
 
 GROUP = ("nodegroupdefine compute hardwaremanagement.method=ipmi hardwaremanagement.manager={node}-bmc "

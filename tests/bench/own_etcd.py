@@ -6,8 +6,8 @@ import argparse
 import time
 
 from common import default_site, header, row, spread
-from harness.wait import wait_until
-from harness.wire import Closed
+from harness.base.wait import wait_until
+from harness.member.wire import Closed
 
 
 class Growth:

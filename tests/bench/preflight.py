@@ -6,8 +6,8 @@ import shutil
 import sys
 
 from following import Server, ask, in_namespaces, prepare
-from harness.confluent import CONFLUENT, PROGRAM, START
-from harness.wait import Timeout, wait_until
+from harness.base.wait import Timeout, wait_until
+from harness.confluent.real import CONFLUENT, PROGRAM, START
 
 TOOLS = ("ip", "ipmi_sim", "nft", "nginx", "openssl", "ss", "unshare")
 

@@ -8,7 +8,7 @@ import ssl
 import threading
 import time
 
-from harness.following import make_certificate
+from harness.confluent.following import make_certificate
 
 ROOT = "/redfish/v1"
 SYSTEM, MANAGER, TASK = f"{ROOT}/Systems/1", f"{ROOT}/Managers/1", f"{ROOT}/TaskService/Tasks/1"

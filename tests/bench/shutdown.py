@@ -12,9 +12,9 @@ import threading
 import time
 
 from common import spread
-from harness import detached
+from harness.base.wait import wait_until
+from harness.etcd import detached
 from harness.site import Site
-from harness.wait import wait_until
 
 BAR = 2  # seconds for 10,000 nodes
 

@@ -18,8 +18,8 @@ from typing import Iterator, NamedTuple
 
 from common import cpu_seconds, header, resident_mib, row, spread
 from following import GROUP, NAMES, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, write
-from harness import detached
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd import detached
 
 IDLE = 0.1  # of a processor, for each confluent
 QUIET = 2  # seconds; confluent pauses between the parts of a change

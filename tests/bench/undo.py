@@ -10,7 +10,7 @@ from typing import Sequence
 
 from common import TIMEOUT, command, default_site, header, row, spread
 from growth import ATTRIBUTES
-from harness.own import Server
+from harness.etcd.own import Server
 
 
 def undo(member: Server) -> float:

@@ -15,9 +15,9 @@ import sys
 import time
 
 from common import cpu_seconds
-from harness.agent import spawn_command
-from harness.wire import JSON, Session
-from harness.hosting import External
+from harness.etcd.hosting import External
+from harness.member.agent import spawn_command
+from harness.member.wire import JSON, Session
 from harness.site import Site
 
 

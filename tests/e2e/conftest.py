@@ -20,15 +20,15 @@ sys.path.insert(0, os.path.dirname(__file__))
 if os.environ.get("E2E_BYTECODE"):
     sys.pycache_prefix, sys.dont_write_bytecode = os.environ["E2E_BYTECODE"], False
 
-from harness import admission, wait  # noqa: E402
-from harness.agent import AGENT, COMMAND, Agent  # noqa: E402
-from harness.confluent import CONFLUENT, Confluent, System, version  # noqa: E402
-from harness.etcd import etcd_binary, etcd_version  # noqa: E402
-from harness.fleet import Fleet  # noqa: E402
-from harness.hosting import BuiltIn, External  # noqa: E402
-from harness.netns import Wire  # noqa: E402
-from harness.process import take_unplanned_ends  # noqa: E402
-from harness.required import missing  # noqa: E402
+from harness.base import admission, wait  # noqa: E402
+from harness.base.process import take_unplanned_ends  # noqa: E402
+from harness.base.required import missing  # noqa: E402
+from harness.confluent.real import CONFLUENT, Confluent, System, version  # noqa: E402
+from harness.etcd.cluster import etcd_binary, etcd_version  # noqa: E402
+from harness.etcd.hosting import BuiltIn, External  # noqa: E402
+from harness.faults.fleet import Fleet  # noqa: E402
+from harness.member.agent import AGENT, COMMAND, Agent  # noqa: E402
+from harness.network.netns import Wire  # noqa: E402
 from harness.site import KEEP, Site  # noqa: E402
 
 SLOW_SECONDS = 20
@@ -195,7 +195,7 @@ def shared_etcd(request):
 
 @pytest.fixture
 def fleet():
-    """Makes nodes at a site: fleet(world, members, count=60, …), see harness/fleet.py."""
+    """Makes nodes at a site: fleet(world, members, count=60, …), see harness/faults/fleet.py."""
     made = []
 
     def make(*args, **kwargs):

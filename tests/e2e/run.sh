@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the end-to-end tests with the programs that COLLECTIVED and COLLECTIVE name, side by side
 # where pytest has its xdist: at most E2E_JOBS at a time (default 10: they mostly wait), and fewer
-# while the processors are busy (harness/admission.py). Arguments go to pytest.
+# while the processors are busy (harness/base/admission.py). Arguments go to pytest.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 python=${PYTHON:-python3}

@@ -12,7 +12,7 @@ char *test_folder_new(void);
 void test_folder_remove(char *folder);
 
 /* A port of 127.0.0.1 at which nobody listens. The kernel gives it to no outgoing connection, and the end-to-end tests have
- * others (tests/e2e/harness/ports.py). */
+ * others (tests/e2e/harness/base/ports.py). */
 int test_free_port(void);
 
 /* The bundle of a collective founded at TEST_NOW. */

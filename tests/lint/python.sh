@@ -7,7 +7,7 @@ cd "${top_srcdir:-.}" || exit 99
 python=${PYTHON:-python3}
 command -v "$python" >/dev/null 2>&1 || skip "no $python"
 
-"$python" - tests/e2e/*.py tests/e2e/*/*.py tests/bench/*.py <<'END_OF_PROGRAM' || found "syntax errors"
+"$python" - tests/e2e/*.py tests/e2e/*/*.py tests/e2e/harness/*/*.py tests/bench/*.py <<'END_OF_PROGRAM' || found "syntax errors"
 import ast
 import sys
 
@@ -22,6 +22,6 @@ for path in sys.argv[1:]:
 sys.exit(failed)
 END_OF_PROGRAM
 count_in 'imports a test: move what both need to tests/e2e/harness' <<END
-$(grep -nE '^ *(from|import) (.*[ .])?test_' tests/e2e/*/*.py)
+$(grep -nE '^ *(from|import) (.*[ .])?test_' tests/e2e/*/*.py tests/e2e/harness/*/*.py)
 END
 finish

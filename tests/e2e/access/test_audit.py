@@ -9,13 +9,13 @@ import sys
 
 import pytest
 
-from harness.hardware import StandIn, with_programs
-from harness.hosting import External
-from harness.installer import together
-from harness.reader import as_reader
-from harness.released import use_released
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.wait import wait_until
+from harness.confluent.hardware import StandIn, with_programs
+from harness.deployment.installer import together
+from harness.etcd.hosting import External
+from harness.member.reader import as_reader
+from harness.member.wire import Session
+from harness.releases.released import use_released
 
 
 @pytest.fixture(name="servers", scope="module")

@@ -8,8 +8,8 @@ import re
 import pytest
 
 from harness import EVENTUALLY
-from harness.paths import TOP
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
 
 SOURCE = TOP / "agent"
 ROUND = re.compile(r"a round took ([0-9.]+) ms of processor time")

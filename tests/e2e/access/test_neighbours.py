@@ -4,7 +4,7 @@ import os
 import shutil
 import socket
 
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
 
 
 def test_a_socket_that_goes_with_its_folder_comes_back(world):

@@ -7,11 +7,11 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.hardware import managed, with_programs
-from harness.hosting import External
-from harness.reader import as_reader
-from harness.wait import wait_until
-from harness.wire import Closed, Session
+from harness.base.wait import wait_until
+from harness.confluent.hardware import managed, with_programs
+from harness.etcd.hosting import External
+from harness.member.reader import as_reader
+from harness.member.wire import Closed, Session
 
 
 def make(world):

@@ -16,17 +16,18 @@ import threading
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.agent import COMMAND
-from harness.confluent import CONFLUENT, is_older_than, since
-from harness.confluents import followers
-from harness.findings import wait_finding, wait_no_finding
-from harness.following import make_certificate
-from harness.hosting import External
-from harness.paths import TOP
-from harness.terminal import read_until
-from harness.wait import wait_until
-from harness.wire import TEXT, Session
+from harness import EVENTUALLY
+from harness.base.paths import TOP
+from harness.base.terminal import read_until
+from harness.base.wait import wait_until
+from harness.confluent.confluents import followers
+from harness.confluent.following import make_certificate
+from harness.confluent.real import CONFLUENT, is_older_than, since
+from harness.etcd.hosting import External
+from harness.member.agent import COMMAND
+from harness.member.findings import wait_finding, wait_no_finding
+from harness.member.wire import TEXT, Session
+from harness.releases import released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 

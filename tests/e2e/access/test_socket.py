@@ -11,10 +11,10 @@ import sys
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT
-from harness.paths import E2E
-from harness.wait import wait_until
-from harness.wire import JSON, TEXT, Session, crowd
+from harness.base.paths import E2E
+from harness.base.wait import wait_until
+from harness.member.agent import AGENT
+from harness.member.wire import JSON, TEXT, Session, crowd
 
 
 @pytest.mark.smoke
@@ -153,7 +153,7 @@ def test_the_status_gets_in_when_commands_have_all_connections(trio):
 AS_NOBODY = """
 import json, os, sys
 sys.path.insert(0, sys.argv[3])
-from harness.wire import Session
+from harness.member.wire import Session
 os.setgroups([]); os.setgid(int(sys.argv[2])); os.setuid(int(sys.argv[2]))
 with Session(sys.argv[1], 5) as s:
     first = s.passed

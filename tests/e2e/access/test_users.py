@@ -7,11 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness import released
-from harness.backup import collective, load, save
-from harness.users import ask, catch_up, names, stored
-from harness.users import make_members  # noqa: F401 (a fixture)
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.member.backup import collective, load, save
+from harness.member.users import ask, catch_up, names, stored
+from harness.member.users import make_members  # noqa: F401 (a fixture)
+from harness.releases import released
 
 UUID = "0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1"
 OTHER_UUID = "11111111-5b1e-4a6f-9d3c-7e2f8a40b6d1"

@@ -9,9 +9,9 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND, run_command, spawn_command
-from harness.fake import FakeAgent, frame, frames
-from harness.terminal import echoes, on_terminal, read_until
+from harness.base.terminal import echoes, on_terminal, read_until
+from harness.member.agent import COMMAND, run_command, spawn_command
+from harness.member.fake import FakeAgent, frame, frames
 
 
 def value(node, attribute, **facts):

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from harness.standin_machine import BEHIND, HOME, interrupted
-from harness.standin_machine import make_machine  # noqa: F401 (a fixture)
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.machines.standin_machine import BEHIND, HOME, interrupted
+from harness.machines.standin_machine import make_machine  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.slow
 

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from harness.standin_machine import BEHIND, HOME, MASTER_KEY, SETTINGS, UUID, interrupted, make_follower
-from harness.standin_machine import make_machine  # noqa: F401 (a fixture)
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.machines.standin_machine import BEHIND, HOME, MASTER_KEY, SETTINGS, UUID, interrupted, make_follower
+from harness.machines.standin_machine import make_machine  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.slow
 

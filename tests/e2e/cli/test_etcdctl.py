@@ -9,13 +9,13 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcd import etcd_binary
-from harness.hosting import BuiltIn, External
-from harness.paths import TOP
-from harness.reader import as_reader
-from harness.required import missing
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.paths import TOP
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.etcd.cluster import etcd_binary
+from harness.etcd.hosting import BuiltIn, External
+from harness.member.reader import as_reader
+from harness.member.wire import Session
 
 DOCS = os.path.join(TOP, "docs")
 # Each of these would break a plain etcdctl, or lead it elsewhere.

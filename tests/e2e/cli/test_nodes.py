@@ -8,11 +8,11 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND, run_command
-from harness.paths import TOP
-from harness.required import missing
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.paths import TOP
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.member.agent import COMMAND, run_command
+from harness.member.wire import Session
 
 
 class Shell:

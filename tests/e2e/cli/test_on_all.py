@@ -12,12 +12,12 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.confluent import CONFLUENT, answers_in_upper_case
-from harness.confluents import StandIns
-from harness.follower_discovery import devices, mac
-from harness.wait import wait_until
-from harness.wire import TEXT, Session
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
+from harness.confluent.real import CONFLUENT, answers_in_upper_case
+from harness.member.agent import COMMAND
+from harness.member.wire import TEXT, Session
+from harness.standins.follower_discovery import devices, mac
 
 LIST = "/discovery/by-mac/"
 HOLD = "on", "--all", "sh", "-c", 'echo "$CONFLUENT_HOST"; exec cat'

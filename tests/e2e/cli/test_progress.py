@@ -5,9 +5,9 @@ import os
 import re
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND, spawn_command
-from harness.fake import FakeAgent, frame
-from harness.terminal import on_terminal, read_until
+from harness.base.terminal import on_terminal, read_until
+from harness.member.agent import COMMAND, spawn_command
+from harness.member.fake import FakeAgent, frame
 
 ERASED = b"\r\x1b[K"
 LINE = re.compile(rb"\r[ -~]{0,79}\x1b\[K")

@@ -11,12 +11,12 @@ import time
 
 import pytest
 
-from harness.follower_link import Frames
-from harness.hosting import External
-from harness.networks import AGENT_PORT, Namespaces
-from harness.node_key import END, GREETING, Handshake, Refused, field, register
-from harness.shipped import stalled
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.deployment.node_key import END, GREETING, Handshake, Refused, field, register
+from harness.etcd.hosting import External
+from harness.faults.shipped import stalled
+from harness.network.networks import AGENT_PORT, Namespaces
+from harness.standins.follower_link import Frames
 
 pytestmark = pytest.mark.confluent
 

@@ -5,10 +5,10 @@ import pathlib
 
 import pytest
 
-from harness.following import start_bridge
-from harness.installer import STEPS, Installer, arm
-from harness.released import FORMER_BRIDGE, use_released
-from harness.wait import Timeout, wait_until
+from harness.base.wait import Timeout, wait_until
+from harness.confluent.following import start_bridge
+from harness.deployment.installer import STEPS, Installer, arm
+from harness.releases.released import FORMER_BRIDGE, use_released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow]
 SET = "_rpc_master_set_node_attributes"

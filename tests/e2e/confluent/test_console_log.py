@@ -14,13 +14,13 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.confluent import BMC_PASSWORD, BMC_USER
-from harness.confluent_machine import Room
-from harness.confluents import followers
-from harness.hosting import External
-from harness.paths import TOP
-from harness.released import use_released
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.confluent.confluents import followers
+from harness.confluent.real import BMC_PASSWORD, BMC_USER
+from harness.etcd.hosting import External
+from harness.machines.confluent_machine import Room
+from harness.releases.released import use_released
 
 T0 = 1700000000  # 2023-11-14 22:13:20 UTC
 ATTACH, CONNECTED, ROTATION = 2, 5, 7

@@ -10,13 +10,14 @@ import struct
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.agent import AGENT
-from harness.confluent import CONFLUENT, is_older_than
-from harness.follower_link import Frames, spawn
-from harness.following import start_bridge
-from harness.wait import wait_until
-from harness.wire import TEXT, Session
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.confluent.following import start_bridge
+from harness.confluent.real import CONFLUENT, is_older_than
+from harness.member.agent import AGENT
+from harness.member.wire import TEXT, Session
+from harness.releases import released
+from harness.standins.follower_link import Frames, spawn
 
 PATH = "/nodes/n2/console/session"
 USER, PASSWORD = "alice", "first"

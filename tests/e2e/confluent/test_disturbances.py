@@ -1,6 +1,6 @@
 """Faults in random order on three heads and two service nodes as they are shipped, under two writers, while two racks
 install. No acknowledged write is lost, nothing ends beyond LOSSES, and afterwards each console is logged by exactly one
-member. harness/racks.py says what holds for the installers.
+member. harness/deployment/racks.py says what holds for the installers.
 
 FAULT_SEED chooses the order, the servers and the durations. The sequence does not depend on the machine's speed."""
 
@@ -10,11 +10,11 @@ import time
 
 import pytest
 
-from harness import shipped
-from harness.confluents import followers
-from harness.load import TIMEOUT, Refused, Writer
-from harness.racks import BREAKS, DELAYS, ENDS_AGENT, HANGS, LOSES_ETCD, POWER, STALLS_AGENT, Racks
-from harness.released import FORMER_BRIDGE, use_released
+from harness.confluent.confluents import followers
+from harness.deployment.racks import BREAKS, DELAYS, ENDS_AGENT, HANGS, LOSES_ETCD, POWER, STALLS_AGENT, Racks
+from harness.faults import shipped
+from harness.faults.load import TIMEOUT, Refused, Writer
+from harness.releases.released import FORMER_BRIDGE, use_released
 
 # Five servers have the default lease. A neighbour's load would end leases, which is a fault outside the schedule.
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root"), pytest.mark.alone]

@@ -4,10 +4,10 @@ import os
 
 import pytest
 
-from harness.agent import AGENT
-from harness.guard import Group, Guard
-from harness.standin import StandIn
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.member.agent import AGENT
+from harness.member.guard import Group, Guard
+from harness.standins.standin import StandIn
 
 CLOSING = 15  # seconds in which a member without quorum ends the consoles of a fed program
 

@@ -5,15 +5,15 @@ import socket
 
 import pytest
 
-from harness.confluent_control import discover, node_uuid
-from harness.confluent_steps import repeat
-from harness.firewall import rules
-from harness.installer import together
-from harness.keepalived import HEALTH
-from harness.manual import blocks
-from harness.real_nodes import assert_installed, begin, findings, ip, settle
-from harness.small_site import RELAY, Head, Operator, SmallSite
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.confluent.confluent_control import discover, node_uuid
+from harness.deployment.installer import together
+from harness.deployment.real_nodes import assert_installed, begin, findings, ip, settle
+from harness.deployment.small_site import RELAY, Head, Operator, SmallSite
+from harness.machines.confluent_steps import repeat
+from harness.manual.pages import blocks
+from harness.network.firewall import rules
+from harness.network.keepalived import HEALTH
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

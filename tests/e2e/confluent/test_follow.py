@@ -12,16 +12,16 @@ import msgpack
 import pytest
 
 from harness import EVENTUALLY
-from harness.confluent import CONFLUENT, answers_in_upper_case, is_older_than
-from harness.confluents import StandIns
-from harness.follower import crypt
-from harness.follower_database import VERSIONS, recorded
-from harness.follower_link import LENGTH, sized
-from harness.following import make_certificate
-from harness.installer import STEPS, Installer, arm, meanwhile, together
-from harness.process import Process
-from harness.wait import wait_until
-from harness.wire import TEXT, Session
+from harness.base.process import Process
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
+from harness.confluent.following import make_certificate
+from harness.confluent.real import CONFLUENT, answers_in_upper_case, is_older_than
+from harness.deployment.installer import STEPS, Installer, arm, meanwhile, together
+from harness.member.wire import TEXT, Session
+from harness.standins.follower import crypt
+from harness.standins.follower_database import VERSIONS, recorded
+from harness.standins.follower_link import LENGTH, sized
 
 SET = "_rpc_master_set_node_attributes"
 LEADER = "127.13.0.1"

@@ -5,10 +5,10 @@ import time
 
 import pytest
 
-from harness.confluents import StandIns
-from harness.findings import wait_finding, wait_no_finding
-from harness.installer import Installer, arm, meanwhile
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
+from harness.deployment.installer import Installer, arm, meanwhile
+from harness.member.findings import wait_finding, wait_no_finding
 
 TTL = 5
 NODES = 1500

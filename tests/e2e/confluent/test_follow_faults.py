@@ -6,10 +6,10 @@ import time
 
 import pytest
 
-from harness.follower import crypt
-from harness.installer import NO_WAIT, STEPS, Installer, arm, meanwhile, together
-from harness.networks import Namespaces
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.deployment.installer import NO_WAIT, STEPS, Installer, arm, meanwhile, together
+from harness.network.networks import Namespaces
+from harness.standins.follower import crypt
 
 pytestmark = [pytest.mark.confluent, pytest.mark.essential]
 

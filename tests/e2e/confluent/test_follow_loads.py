@@ -2,8 +2,8 @@
 
 import pytest
 
-from harness.confluents import StandIns
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
 
 pytestmark = pytest.mark.confluent
 

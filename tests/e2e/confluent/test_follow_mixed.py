@@ -4,10 +4,10 @@ import os
 
 import pytest
 
-from harness import released
-from harness.installer import STEPS, Installer, arm
-from harness.standin import StandIn
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.deployment.installer import STEPS, Installer, arm
+from harness.releases import released
+from harness.standins.standin import StandIn
 
 pytestmark = pytest.mark.confluent
 

@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from harness.confluent import is_older_than
-from harness.installer import Installer, arm
+from harness.confluent.real import is_older_than
+from harness.deployment.installer import Installer, arm
 
 # As YAML, and as stored.
 STATES = {

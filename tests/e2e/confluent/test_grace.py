@@ -4,10 +4,11 @@ import re
 
 import pytest
 
-from harness import released, shipped
-from harness.findings import wait_finding, wait_no_finding
-from harness.guard import boottime
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.faults import shipped
+from harness.member.findings import wait_finding, wait_no_finding
+from harness.member.guard import boottime
+from harness.releases import released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.essential, pytest.mark.needs("root")]
 

@@ -9,11 +9,11 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.conversations import COMMANDS
-from harness.hardware import managed, states, with_programs
-from harness.hosting import External
-from harness.wait import wait_until
-from harness.wire import TEXT, Closed, crowd
+from harness.base.wait import wait_until
+from harness.confluent.hardware import managed, states, with_programs
+from harness.etcd.hosting import External
+from harness.member.wire import TEXT, Closed, crowd
+from harness.standins.conversations import COMMANDS
 
 LARGE = 3 << 20
 

@@ -5,11 +5,11 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.hardware import managed, states, with_programs
-from harness.hosting import External
-from harness.networks import Namespaces
-from harness.wait import wait_until
-from harness.wire import TEXT, Closed
+from harness.base.wait import wait_until
+from harness.confluent.hardware import managed, states, with_programs
+from harness.etcd.hosting import External
+from harness.member.wire import TEXT, Closed
+from harness.network.networks import Namespaces
 
 COUNT = 1000
 

@@ -8,9 +8,9 @@ import tempfile
 import pytest
 
 from harness import EVENTUALLY
-from harness.hardware import managed, states, with_programs
-from harness.hosting import External
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.hardware import managed, states, with_programs
+from harness.etcd.hosting import External
 
 NODES = [f"n{i}" for i in range(1, 151)]
 OF_MGT2 = NODES[50:100]

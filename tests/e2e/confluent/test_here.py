@@ -9,15 +9,16 @@ import threading
 
 import pytest
 
-from harness import EVENTUALLY, shipped
-from harness.confluent import CONFLUENT, CONTROLLER_COMMANDS
-from harness.follower_link import tls_context
-from harness.following import make_certificate
-from harness.hardware import managed, states, with_programs
-from harness.hosting import External
-from harness.reader import as_reader
-from harness.wait import wait_until
-from harness.wire import Session
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.confluent.following import make_certificate
+from harness.confluent.hardware import managed, states, with_programs
+from harness.confluent.real import CONFLUENT, CONTROLLER_COMMANDS
+from harness.etcd.hosting import External
+from harness.faults import shipped
+from harness.member.reader import as_reader
+from harness.member.wire import Session
+from harness.standins.follower_link import tls_context
 
 OFF = {"state": {"value": "off"}}
 # For ipmi_sim: sensor 1 reads 42 degrees, and its full sensor record calls it Temp.
@@ -107,7 +108,7 @@ def test_outlets_and_bays_need_no_manager_of_the_node(new_site, each_etcd):
 @pytest.mark.confluent
 @pytest.mark.takes(30)
 def test_one_server_of_three_after_a_power_cut(new_site, monkeypatch):
-    monkeypatch.setattr("harness.confluent.CONTROLLER_COMMANDS", CONTROLLER_COMMANDS + THERMOMETER)
+    monkeypatch.setattr("harness.confluent.real.CONTROLLER_COMMANDS", CONTROLLER_COMMANDS + THERMOMETER)
     site = shipped.start(new_site)
     mgt1, mgt2, mgt3 = site.servers
     site.saved([mgt1.agent])

@@ -7,11 +7,12 @@ import time
 
 import pytest
 
-from harness import EVENTUALLY, shipped
-from harness.deploying import DeadMount, Deployers
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.installer import Installer, arm, meanwhile
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.deployment.deploying import DeadMount, Deployers
+from harness.deployment.installer import Installer, arm, meanwhile
+from harness.faults import shipped
+from harness.member.findings import findings, wait_finding, wait_no_finding
 
 pytestmark = pytest.mark.needs("root")
 

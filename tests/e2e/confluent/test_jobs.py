@@ -11,13 +11,13 @@ import threading
 
 import pytest
 
-from harness import released
-from harness.confluent import at_debug_socket
-from harness.following import make_certificate
-from harness.hardware import managed, with_programs
-from harness.paths import TOP
-from harness.standin import FIRMWARE, IMPORTS, MEDIA, SUPPORT
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.confluent.following import make_certificate
+from harness.confluent.hardware import managed, with_programs
+from harness.confluent.real import at_debug_socket
+from harness.releases import released
+from harness.standins.standin import FIRMWARE, IMPORTS, MEDIA, SUPPORT
 
 
 def ok(member, *words):

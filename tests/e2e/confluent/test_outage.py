@@ -6,11 +6,11 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT
-from harness.guard import Group, Guard, boottime
-from harness.standin import StandIn
-from harness.wait import holds_for, wait_until
-from harness.wire import Closed
+from harness.base.wait import holds_for, wait_until
+from harness.member.agent import AGENT
+from harness.member.guard import Group, Guard, boottime
+from harness.member.wire import Closed
+from harness.standins.standin import StandIn
 
 DELAY = 5
 

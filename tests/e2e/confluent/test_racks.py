@@ -7,13 +7,14 @@ import contextlib
 
 import pytest
 
-from harness import EVENTUALLY, shipped
-from harness.deploying import DeadMount, Deployers
-from harness.findings import wait_finding, wait_no_finding
-from harness.follower import crypt
-from harness.hosting import LONG_TTL
-from harness.installer import NO_WAIT, Installer, arm, together
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.deployment.deploying import DeadMount, Deployers
+from harness.deployment.installer import NO_WAIT, Installer, arm, together
+from harness.etcd.hosting import LONG_TTL
+from harness.faults import shipped
+from harness.member.findings import wait_finding, wait_no_finding
+from harness.standins.follower import crypt
 
 pytestmark = [pytest.mark.confluent, pytest.mark.essential, pytest.mark.needs("root")]
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from harness.confluent_steps import enable, repeat
-from harness.installer import meanwhile, together
-from harness.manual import blocks
-from harness.real_nodes import Cluster, Deployer, assert_installed, begin, findings, ip, settle
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.deployment.installer import meanwhile, together
+from harness.deployment.real_nodes import Cluster, Deployer, assert_installed, begin, findings, ip, settle
+from harness.machines.confluent_steps import enable, repeat
+from harness.manual.pages import blocks
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

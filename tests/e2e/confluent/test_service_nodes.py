@@ -11,17 +11,18 @@ import subprocess
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.agent import COMMAND
-from harness.confluent import CONFLUENT
-from harness.confluents import RealConfluents, StandIns
-from harness.findings import findings
-from harness.follower import crypt
-from harness.follower_database import VERSIONS
-from harness.hosting import External
-from harness.networks import AGENT_PORT, Namespaces
-from harness.node_key import Handshake, register
-from harness.wait import holds_for, wait_until
+from harness import EVENTUALLY
+from harness.base.wait import holds_for, wait_until
+from harness.confluent.confluents import RealConfluents, StandIns
+from harness.confluent.real import CONFLUENT
+from harness.deployment.node_key import Handshake, register
+from harness.etcd.hosting import External
+from harness.member.agent import COMMAND
+from harness.member.findings import findings
+from harness.network.networks import AGENT_PORT, Namespaces
+from harness.releases import released
+from harness.standins.follower import crypt
+from harness.standins.follower_database import VERSIONS
 
 pytestmark = [pytest.mark.confluent, pytest.mark.takes(20), pytest.mark.needs("ssh-keygen")]
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 
 @pytest.mark.real_confluent

@@ -4,9 +4,9 @@ import os
 
 import pytest
 
-from harness.confluent import version
-from harness.installer import STEPS, Installer, arm
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.real import version
+from harness.deployment.installer import STEPS, Installer, arm
 
 NEXT = os.environ.get("CONFLUENT_NEXT")
 

@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from harness import shipped
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.faults import shipped
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow, pytest.mark.needs("root")]
 

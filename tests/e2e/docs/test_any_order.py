@@ -15,15 +15,16 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness import EVENTUALLY, detached
-from harness.backup import collective
-from harness.confluents import StandIns
-from harness.following_services import FollowingServices
-from harness.hosting import Migrating
-from harness.networks import Namespaces
-from harness.paths import TOP
-from harness.services import CONFLUENT
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
+from harness.confluent.following_services import FollowingServices
+from harness.confluent.services import CONFLUENT
+from harness.etcd import detached
+from harness.etcd.hosting import Migrating
+from harness.member.backup import collective
+from harness.network.networks import Namespaces
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 ROUNDS = int(os.environ.get("FAULT_ROUNDS", "3"))

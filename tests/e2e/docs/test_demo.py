@@ -8,10 +8,11 @@ import tempfile
 
 import pytest
 
-from harness import EVENTUALLY, detached
-from harness.agent import AGENT
-from harness.etcd import etcd_binary
-from harness.paths import TOP
+from harness import EVENTUALLY
+from harness.base.paths import TOP
+from harness.etcd import detached
+from harness.etcd.cluster import etcd_binary
+from harness.member.agent import AGENT
 
 DEMO = os.path.join(TOP, "tests", "demo.sh")
 

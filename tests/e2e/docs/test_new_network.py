@@ -5,12 +5,12 @@ import time
 
 import pytest
 
-from harness import shipped
-from harness.firewall import firewall
-from harness.manual import blocks
-from harness.second_network import add_network
-from harness.typist import Room
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.faults import shipped
+from harness.manual.pages import blocks
+from harness.manual.typist import Room
+from harness.network.firewall import firewall
+from harness.network.second_network import add_network
 
 NEW = "10.88.0.{}"
 EDIT = "(set member.address to the new IP address in collective.conf)"

@@ -7,9 +7,9 @@ import shutil
 import tarfile
 import time
 
-from harness.clock import Clock
-from harness.manual import blocks
-from harness.typist import Room
+from harness.manual.pages import blocks
+from harness.manual.typist import Room
+from harness.member.clock import Clock
 
 # etcd has the real clock, and refuses certificates of the future. So here the real time is the wrong one.
 RIGHT = -20 * 86400

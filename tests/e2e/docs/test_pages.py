@@ -10,9 +10,9 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND, run_command
-from harness.manual import literals, read_page, replay
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.manual.pages import literals, read_page, replay
+from harness.member.agent import COMMAND, run_command
 
 
 @pytest.mark.smoke

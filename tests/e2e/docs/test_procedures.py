@@ -5,10 +5,10 @@ systemctl returns before a server has begun to reboot or to power off."""
 
 import pytest
 
-from harness import detached
-from harness.manual import blocks
-from harness.typist import NODES, Room
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.manual.pages import blocks
+from harness.manual.typist import NODES, Room
 
 
 @pytest.mark.takes(55)

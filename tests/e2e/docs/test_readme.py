@@ -9,15 +9,15 @@ import subprocess
 
 import pytest
 
-from harness import confluent_machine, tarball_machine
-from harness.agent import AGENT
-from harness.confluent import BMC_PASSWORD
-from harness.following import make_certificate
-from harness.installer import together
-from harness.manual import blocks, literals, read_page
-from harness.paths import TOP
-from harness.typist import Room
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.confluent.following import make_certificate
+from harness.confluent.real import BMC_PASSWORD
+from harness.deployment.installer import together
+from harness.machines import confluent_machine, tarball_machine
+from harness.manual.pages import blocks, literals, read_page
+from harness.manual.typist import Room
+from harness.member.agent import AGENT
 
 
 def first_screen():

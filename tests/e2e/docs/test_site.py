@@ -5,10 +5,10 @@ import json
 
 import pytest
 
-from harness.machine import Machine, of_the_hooks_page, require_machines
-from harness.netns import Wire
-from harness.serial import CONTROLLER, CONTROLLER_COMMANDS, Serial
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.serial import CONTROLLER, CONTROLLER_COMMANDS, Serial
+from harness.machines.machine import Machine, of_the_hooks_page, require_machines
+from harness.network.netns import Wire
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,12 @@ import shutil
 
 import pytest
 
-from harness.confluent_machine import SSH, Room
-from harness.confluent_steps import SIGN, enable, repeat
-from harness.confluents import StandIns
-from harness.paths import TOP
-from harness.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
+from harness.machines.confluent_machine import SSH, Room
+from harness.machines.confluent_steps import SIGN, enable, repeat
 
 GUIDE = TOP / "docs/secrets.md"
 SITE = "/var/lib/confluent/public/site"

@@ -7,11 +7,11 @@ import re
 import pytest
 
 from harness import EVENTUALLY
-from harness.confluent import BMC_PASSWORD, BMC_USER, answers_in_upper_case, is_older_than
-from harness.confluent_machine import Room
-from harness.installer import together
-from harness.paths import TOP
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.confluent.real import BMC_PASSWORD, BMC_USER, answers_in_upper_case, is_older_than
+from harness.deployment.installer import together
+from harness.machines.confluent_machine import Room
 
 pytestmark = pytest.mark.real_confluent
 

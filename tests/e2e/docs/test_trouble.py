@@ -10,13 +10,13 @@ import shutil
 
 import pytest
 
-from harness.confluent import BMC_PASSWORD
-from harness.confluent_machine import SSH, Room, Server
-from harness.confluent_steps import SIGN, enable, repeat
-from harness.guide_reader import Reader
-from harness.installer import together
-from harness.manual import blocks, read_page
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.real import BMC_PASSWORD
+from harness.deployment.installer import together
+from harness.machines.confluent_machine import SSH, Room, Server
+from harness.machines.confluent_steps import SIGN, enable, repeat
+from harness.manual.guide_reader import Reader
+from harness.manual.pages import blocks, read_page
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

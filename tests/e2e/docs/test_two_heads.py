@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from harness.confluent_machine import Room, Server
-from harness.confluent_steps import enable, repeat
-from harness.manual import blocks
+from harness.machines.confluent_machine import Room, Server
+from harness.machines.confluent_steps import enable, repeat
+from harness.manual.pages import blocks
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

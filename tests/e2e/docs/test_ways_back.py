@@ -10,12 +10,12 @@ import subprocess
 
 import pytest
 
-from harness.etcdclient import b64
-from harness.hosting import BuiltIn
-from harness.manual import blocks
-from harness.own import table
-from harness.typist import Room
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.etcdclient import b64
+from harness.etcd.hosting import BuiltIn
+from harness.etcd.own import table
+from harness.manual.pages import blocks
+from harness.manual.typist import Room
 
 pytestmark = pytest.mark.usefixtures("short_leases")
 SECRET = "secret.hardwaremanagementpassword"

@@ -8,11 +8,11 @@ from xml.etree import ElementTree
 
 import pytest
 
-from harness import released
-from harness.machine import Machine, require_machines
-from harness.manual import blocks
-from harness.netns import Wire
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.machines.machine import Machine, require_machines
+from harness.manual.pages import blocks
+from harness.network.netns import Wire
+from harness.releases import released
 
 pytestmark = pytest.mark.slow
 

@@ -10,15 +10,15 @@ import subprocess
 
 import pytest
 
-from harness.booted_trio import make_servers  # noqa: F401 (a fixture)
-from harness.installer import together
-from harness.machine import RELEASE, of_the_release, package
-from harness.paths import TOP
-from harness.playbook import PLAY
-from harness.process import Process
-from harness.required import missing
-from harness.standin_machine import HOME, Server, make_follower
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.process import Process
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.deployment.installer import together
+from harness.machines.booted_trio import make_servers  # noqa: F401 (a fixture)
+from harness.machines.machine import RELEASE, of_the_release, package
+from harness.machines.playbook import PLAY
+from harness.machines.standin_machine import HOME, Server, make_follower
 
 pytestmark = pytest.mark.slow
 

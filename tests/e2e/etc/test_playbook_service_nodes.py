@@ -8,11 +8,11 @@ import shutil
 
 import pytest
 
-from harness.confluent import is_older_than
-from harness.confluent_machine import Room, Server
-from harness.confluent_steps import SIGN, repeat
-from harness.playbook import play
-from harness.required import missing
+from harness.base.required import missing
+from harness.confluent.real import is_older_than
+from harness.machines.confluent_machine import Room, Server
+from harness.machines.confluent_steps import SIGN, repeat
+from harness.machines.playbook import play
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

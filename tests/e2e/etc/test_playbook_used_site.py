@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from harness.confluent import BMC_PASSWORD, BMC_USER
-from harness.confluent_steps import repeat
-from harness.manual import blocks
-from harness.playbook import play
-from harness.real_nodes import Cluster
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.real import BMC_PASSWORD, BMC_USER
+from harness.deployment.real_nodes import Cluster
+from harness.machines.confluent_steps import repeat
+from harness.machines.playbook import play
+from harness.manual.pages import blocks
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

@@ -9,9 +9,9 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.paths import TOP
-from harness.required import missing
+from harness.base.paths import TOP
+from harness.base.required import missing
+from harness.member.agent import COMMAND
 
 # This is what matters of confluent's confluent_env.sh and confluent_env.csh.
 CONFLUENT_ENV = {

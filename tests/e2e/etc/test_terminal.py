@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from harness.confluent_machine import Room
-from harness.confluent_steps import repeat
+from harness.machines.confluent_machine import Room
+from harness.machines.confluent_steps import repeat
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow, pytest.mark.needs("tcsh")]
 

@@ -2,9 +2,9 @@
 
 Without arguments it is what we ship: the built-in etcd, and a confluent that follows each agent.
 
-    etcd=       BuiltIn(), External(size, tls=, auth=, ...), Migrating()     hosting.py
-    network=    Loopback(), Namespaces(), Recorded()                         networks.py
-    confluent=  followers(), StandIns(), Deployers(), None                   confluents.py, deploying.py
+    etcd=       BuiltIn(), External(size, tls=, auth=, ...), Migrating()     etcd/hosting.py
+    network=    Loopback(), Namespaces(), Recorded()                         network/networks.py
+    confluent=  followers(), StandIns(), Deployers(), None                   confluent/confluents.py
 
 start() and server() make servers with guard, bridge and confluent; collective() and agent() make agents alone."""
 
@@ -15,13 +15,14 @@ import shutil
 import tempfile
 import time
 
-from . import EVENTUALLY, detached, keyspace
-from .agent import SANITIZER_REPORT
-from .confluents import followers
-from .hosting import BuiltIn
-from .networks import Loopback, Namespaces
-from .proxy import Network
-from .wait import wait_until
+from . import EVENTUALLY
+from .base.wait import wait_until
+from .confluent.confluents import followers
+from .etcd import detached, keyspace
+from .etcd.hosting import BuiltIn
+from .member.agent import SANITIZER_REPORT
+from .network.networks import Loopback, Namespaces
+from .network.proxy import Network
 
 DEFAULT = object()
 KEEP = bool(os.environ.get("E2E_KEEP"))

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from harness.machine import Machine, require_machines
-from harness.netns import Wire
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.machines.machine import Machine, require_machines
+from harness.network.netns import Wire
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,12 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT, config_text
-from harness.fleet import Recorder
-from harness.guard import FORMAT, LIST, MESSAGE, TOPS, Group, Guard, boottime
-from harness.process import Process
-from harness.standin import StandIn
-from harness.wait import holds_for, wait_until
+from harness.base.process import Process
+from harness.base.wait import holds_for, wait_until
+from harness.faults.fleet import Recorder
+from harness.member.agent import AGENT, config_text
+from harness.member.guard import FORMAT, LIST, MESSAGE, TOPS, Group, Guard, boottime
+from harness.standins.standin import StandIn
 
 SOON = 3  # seconds until a deadline that the test has to be ahead of, also on a busy machine
 

@@ -5,10 +5,10 @@ import re
 
 import pytest
 
-from harness.guard import FORMAT, boottime
-from harness.machine import Machine, require_machines
-from harness.netns import Wire
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.machines.machine import Machine, require_machines
+from harness.member.guard import FORMAT, boottime
+from harness.network.netns import Wire
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.required import missing
+from harness.base.wait import wait_until
 
 
 class Hooks:

@@ -11,9 +11,9 @@ import threading
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT
-from harness.process import state_of
-from harness.wait import wait_until
+from harness.base.process import state_of
+from harness.base.wait import wait_until
+from harness.member.agent import AGENT
 
 
 class Unit:

@@ -13,14 +13,14 @@ import urllib.request
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.paths import TOP
-from harness.ports import free_port
-from harness.process import Process
-from harness.required import missing
-from harness.serial import CONTROLLER, CONTROLLER_COMMANDS, Serial
-from harness.terminal import on_terminal, read_until
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.ports import free_port
+from harness.base.process import Process
+from harness.base.required import missing
+from harness.base.terminal import on_terminal, read_until
+from harness.base.wait import wait_until
+from harness.confluent.serial import CONTROLLER, CONTROLLER_COMMANDS, Serial
+from harness.member.agent import COMMAND
 
 SHIPPED = os.path.abspath(os.path.join(TOP, "etc", "hooks"))
 SETTINGS = "/etc/default/collective-hooks"

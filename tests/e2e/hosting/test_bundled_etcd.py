@@ -9,8 +9,8 @@ import urllib.parse
 
 import pytest
 
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.required import missing
+from harness.base.wait import wait_until
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ import shutil
 
 import pytest
 
-from harness.etcdclient import b64
-from harness.hosting import BuiltIn
-from harness.small_disk import ETCD_SIZE, SmallDisk
-from harness.wait import wait_until
+from harness.base.small_disk import ETCD_SIZE, SmallDisk
+from harness.base.wait import wait_until
+from harness.etcd.etcdclient import b64
+from harness.etcd.hosting import BuiltIn
 
 pytestmark = pytest.mark.needs("root", "nsenter")
 

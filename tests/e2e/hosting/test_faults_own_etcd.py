@@ -1,7 +1,7 @@
 """F73: in each state that the membership of the collective's own etcd takes, a server is broken.
 
 A seed (FAULT_SEED) chooses which one, and how. FAULT_CHANGES are the changes that the collective goes through, words of
-CHANGES in harness/changes.py, for example "join join reinstall replace rekey move upgrade"; with it no time is set.
+CHANGES in harness/faults/changes.py, for example "join join reinstall replace rekey move upgrade"; with it no time is set.
 
 FAULT_SWEEP=1 leaves neither to the seed: for each of three servers and of three faults a collective goes through those
 changes, and that server has that fault in every state. This takes too long for each check."""
@@ -10,9 +10,9 @@ import os
 
 import pytest
 
-from harness.changes import SECONDS, Journey
-from harness.hosting import BuiltIn
-from harness.networks import Namespaces
+from harness.etcd.hosting import BuiltIn
+from harness.faults.changes import SECONDS, Journey
+from harness.network.networks import Namespaces
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 CHANGES = os.environ.get("FAULT_CHANGES")

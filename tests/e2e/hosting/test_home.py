@@ -6,13 +6,13 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.firewall import on
-from harness.networks import Namespaces
-from harness.own import table
-from harness.released import use_released
-from harness.second_network import add_campus, add_network, campus_address
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.own import table
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.network.firewall import on
+from harness.network.networks import Namespaces
+from harness.network.second_network import add_campus, add_network, campus_address
+from harness.releases.released import use_released
 
 RETURN = 30  # seconds in which a server uses its home again
 

@@ -5,9 +5,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from harness.networks import Namespaces
-from harness.released import LAST, require
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.network.networks import Namespaces
+from harness.releases.released import LAST, require
 
 
 def address(server):

@@ -8,13 +8,13 @@ import socket
 
 import pytest
 
-from harness.checker import judge
-from harness.clock import Clock
-from harness.hosting import BuiltIn
-from harness.load import GAP, TIMEOUT, Load, judge_clusters
-from harness.networks import Namespaces
-from harness.own import table
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import BuiltIn
+from harness.etcd.own import table
+from harness.faults.checker import judge
+from harness.faults.load import GAP, TIMEOUT, Load, judge_clusters
+from harness.member.clock import Clock
+from harness.network.networks import Namespaces
 
 # Which etcd mgt1, mgt2, … have. The oldest release founds: it can't join a later one.
 INSTALLED = {"default": ["default"], "3.5": ["3.5"], "mixed": ["default", "3.5", "3.5"]}

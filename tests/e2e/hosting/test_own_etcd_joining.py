@@ -10,12 +10,13 @@ import threading
 
 import pytest
 
-from harness import EVENTUALLY, detached
-from harness.hosting import BuiltIn
-from harness.networks import Namespaces
-from harness.released import use_released
-from harness.standin import StandIn
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.hosting import BuiltIn
+from harness.network.networks import Namespaces
+from harness.releases.released import use_released
+from harness.standins.standin import StandIn
 
 STANDALONE = "Collective mode not enabled on this system"
 

@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from harness.booted_trio import make_servers  # noqa: F401 (a fixture)
-from harness.machine import of_the_release
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.machines.booted_trio import make_servers  # noqa: F401 (a fixture)
+from harness.machines.machine import of_the_release
 
 pytestmark = pytest.mark.slow
 

@@ -7,13 +7,14 @@ import time
 
 import pytest
 
-from harness import EVENTUALLY, detached
-from harness.hosting import External, Migrating
-from harness.load import Writer
-from harness.networks import Namespaces
-from harness.paths import TOP
-from harness.released import use_released
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.hosting import External, Migrating
+from harness.faults.load import Writer
+from harness.network.networks import Namespaces
+from harness.releases.released import use_released
 
 MIGRATION, MOVED = "etcd/migration", "etcd/moved"
 MOVE_GAP = 30  # seconds: writes are refused from the start of a migration until all members have switched

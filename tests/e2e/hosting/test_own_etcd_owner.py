@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from harness.findings import wait_finding, wait_no_finding
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.member.findings import wait_finding, wait_no_finding
 
 FORMER, PRESENT = 12345, 12346
 

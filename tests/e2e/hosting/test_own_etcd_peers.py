@@ -11,11 +11,11 @@ import subprocess
 
 import pytest
 
-from harness.etcd import restore_snapshot
-from harness.findings import wait_finding
-from harness.load import judge_clusters
-from harness.networks import Namespaces
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.cluster import restore_snapshot
+from harness.faults.load import judge_clusters
+from harness.member.findings import wait_finding
+from harness.network.networks import Namespaces
 
 
 def lines_of(member):

@@ -6,11 +6,11 @@ import ssl
 
 import pytest
 
-from harness.etcdclient import EtcdError
-from harness.hosting import BuiltIn
-from harness.load import Load
-from harness.own import table
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.etcdclient import EtcdError
+from harness.etcd.hosting import BuiltIn
+from harness.etcd.own import table
+from harness.faults.load import Load
 
 
 def serves(server, files):

@@ -10,14 +10,14 @@ import time
 
 import pytest
 
-from harness import detached
-from harness.clock import Clock
-from harness.etcd import etcd_binary
-from harness.etcdclient import b64, unb64
-from harness.hosting import BuiltIn
-from harness.load import Load, judge_clusters
-from harness.networks import Namespaces
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.cluster import etcd_binary
+from harness.etcd.etcdclient import b64, unb64
+from harness.etcd.hosting import BuiltIn
+from harness.faults.load import Load, judge_clusters
+from harness.member.clock import Clock
+from harness.network.networks import Namespaces
 
 INSTALLED = {"default": ["default"], "3.5": ["3.5"]}
 

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from harness import released
-from harness.etcd import etcd_binary
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.cluster import etcd_binary
+from harness.releases import released
 
 DATABASE = ("data", "member", "snap", "db")
 

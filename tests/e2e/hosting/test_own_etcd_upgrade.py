@@ -15,13 +15,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcd import etcd_version
-from harness.etcdclient import b64
-from harness.hosting import BuiltIn
-from harness.networks import Namespaces
-from harness.relabelled import archived, relabelled, runs, shows
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.etcd.cluster import etcd_version
+from harness.etcd.etcdclient import b64
+from harness.etcd.hosting import BuiltIn
+from harness.etcd.relabelled import archived, relabelled, runs, shows
+from harness.network.networks import Namespaces
 
 pytestmark = pytest.mark.slow
 

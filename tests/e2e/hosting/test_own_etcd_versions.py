@@ -9,11 +9,11 @@ import socket
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcd import etcd_binary, etcd_version
-from harness.hosting import BuiltIn, Migrating
-from harness.relabelled import archived, relabelled, runs, shows, wrapped
-from harness.released import use_released
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.cluster import etcd_binary, etcd_version
+from harness.etcd.hosting import BuiltIn, Migrating
+from harness.etcd.relabelled import archived, relabelled, runs, shows, wrapped
+from harness.releases.released import use_released
 
 pytestmark = pytest.mark.etcd_34
 

@@ -6,11 +6,11 @@ import threading
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcd import SMALL
-from harness.etcdclient import b64
-from harness.findings import findings, wait_no_finding
-from harness.hosting import BuiltIn, External
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.cluster import SMALL
+from harness.etcd.etcdclient import b64
+from harness.etcd.hosting import BuiltIn, External
+from harness.member.findings import findings, wait_no_finding
 
 QUOTA = 16 << 20
 VALUE = 200_000

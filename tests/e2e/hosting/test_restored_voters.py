@@ -11,12 +11,12 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcdclient import b64
-from harness.findings import wait_finding
-from harness.firewall import firewall
-from harness.hosting import BuiltIn
-from harness.networks import Namespaces
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.etcdclient import b64
+from harness.etcd.hosting import BuiltIn
+from harness.member.findings import wait_finding
+from harness.network.firewall import firewall
+from harness.network.networks import Namespaces
 
 pytestmark = pytest.mark.usefixtures("short_leases")
 

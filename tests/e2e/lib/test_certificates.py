@@ -8,7 +8,7 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 CONFIG = """[ca]
 default_ca = here

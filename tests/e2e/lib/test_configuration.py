@@ -7,10 +7,10 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT
-from harness.certs import Authority
-from harness.hosting import External
-from harness.wait import holds_for, wait_until
+from harness.base.certs import Authority
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
+from harness.member.agent import AGENT
 
 
 def check(path):

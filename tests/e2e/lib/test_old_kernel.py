@@ -9,11 +9,11 @@ import sys
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT, config_text
-from harness.guard import LIST, Group, Guard, boottime
-from harness.process import Process
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.process import Process
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.member.agent import AGENT, config_text
+from harness.member.guard import LIST, Group, Guard, boottime
 
 
 @pytest.fixture(autouse=True, params=["ENOSYS", "EPERM"])

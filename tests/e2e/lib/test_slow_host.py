@@ -5,10 +5,10 @@ import os
 import pytest
 
 from harness import EVENTUALLY
-from harness.reader import as_reader
-from harness.required import missing
-from harness.wait import holds_for, wait_until
-from harness.wire import Session
+from harness.base.required import missing
+from harness.base.wait import holds_for, wait_until
+from harness.member.reader import as_reader
+from harness.member.wire import Session
 
 SLOW_HOST = os.environ.get("SLOW_HOST")
 

@@ -7,11 +7,12 @@ import subprocess
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.confluents import StandIns
-from harness.hosting import External
-from harness.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13, SUITE_128, SUITE_256
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13, SUITE_128, SUITE_256
+from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
+from harness.etcd.hosting import External
+from harness.releases import released
 
 AES_128, AES_256, CHACHA = (
     f"ECDHE-ECDSA-{name}" for name in ("AES128-GCM-SHA256", "AES256-GCM-SHA384", "CHACHA20-POLY1305"))

@@ -8,14 +8,14 @@ import socket
 
 import pytest
 
-from harness.firewall import firewall, on, rules
-from harness.hosting import Migrating
-from harness.keepalived import mount_configuration
-from harness.networks import Namespaces
-from harness.own import table
-from harness.ports import free_port
-from harness.second_network import add_network
-from harness.wait import wait_until
+from harness.base.ports import free_port
+from harness.base.wait import wait_until
+from harness.etcd.hosting import Migrating
+from harness.etcd.own import table
+from harness.network.firewall import firewall, on, rules
+from harness.network.keepalived import mount_configuration
+from harness.network.networks import Namespaces
+from harness.network.second_network import add_network
 
 RULE = "tcp dport {13002,13003} accept' >> /etc/nftables.conf"
 

@@ -3,10 +3,10 @@ either, to etcd, or to their memberships."""
 
 import pytest
 
-from harness import released
-from harness.hardware import with_programs
-from harness.wait import wait_until
-from harness.wire import Closed
+from harness.base.wait import wait_until
+from harness.confluent.hardware import with_programs
+from harness.member.wire import Closed
+from harness.releases import released
 
 
 @pytest.fixture(name="members")

@@ -6,10 +6,10 @@ import threading
 
 import pytest
 
-from harness.firewall import firewall, on
-from harness.networks import Namespaces
-from harness.released import use_released
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.network.firewall import firewall, on
+from harness.network.networks import Namespaces
+from harness.releases.released import use_released
 
 
 def key_of(server):

@@ -7,8 +7,8 @@ import threading
 
 import pytest
 
-from harness.hosting import External
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
 
 TTL = 5
 SOON = TTL + 30  # seconds in which nodes move; less than the delays of a minute that must not apply

@@ -3,8 +3,8 @@ nodes. The work is completed by who leads then, and nothing is written by who do
 
 import pytest
 
-from harness.fleet import ROOM, etcdctl
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.faults.fleet import ROOM, etcdctl
 
 
 def in_the_middle(world, fleet):

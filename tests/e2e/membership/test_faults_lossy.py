@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from harness.hosting import External
-from harness.networks import Namespaces
-from harness.wait import holds_for
+from harness.base.wait import holds_for
+from harness.etcd.hosting import External
+from harness.network.networks import Namespaces
 
 LOSSY = float(os.environ.get("FAULT_LOSSY_SECONDS", "60"))
 # 6 s are enough on a machine with nothing else to do. Beside other tests the wires, which are threads, are late, too.

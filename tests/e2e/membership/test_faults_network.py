@@ -4,11 +4,11 @@ import time
 
 import pytest
 
-from harness.fleet import ROOM
-from harness.hosting import External
-from harness.httpproxy import HttpProxy
-from harness.networks import Namespaces
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
+from harness.faults.fleet import ROOM
+from harness.network.httpproxy import HttpProxy
+from harness.network.networks import Namespaces
 
 
 @pytest.mark.takes(13)

@@ -9,11 +9,11 @@ import time
 
 import pytest
 
-from harness.fleet import ROOM, raft_leader_to
-from harness.freezer import Freezer
-from harness.hosting import External
-from harness.networks import Namespaces
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
+from harness.faults.fleet import ROOM, raft_leader_to
+from harness.faults.freezer import Freezer
+from harness.network.networks import Namespaces
 
 POINTS = int(os.environ.get("FAULT_POINTS", "2"))
 

@@ -6,10 +6,10 @@ import time
 
 import pytest
 
-from harness.fleet import etcdctl, raft_leader_to
-from harness.hosting import External
-from harness.networks import Namespaces
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.faults.fleet import etcdctl, raft_leader_to
+from harness.network.networks import Namespaces
 
 NODES = int(os.environ.get("FAULT_NODES", "10000"))
 ROUNDS = int(os.environ.get("FAULT_ROUNDS", "1"))

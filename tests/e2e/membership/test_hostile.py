@@ -10,10 +10,10 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.hosting import External
-from harness.required import missing
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.wire import Session
 
 
 @pytest.mark.parametrize("pause", [0.2, 0.6, 0.9, 1.2, 1.4])

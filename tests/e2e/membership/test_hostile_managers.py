@@ -10,8 +10,8 @@ import time
 
 import pytest
 
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.wait import wait_until
+from harness.member.wire import Session
 
 BUSY = re.compile(r"busy for [0-9.]+ ms, ([0-9.]+) ms of it working, with (.*)")
 # Of processor time, in one callback; a sanitized agent takes several times as long as any other.

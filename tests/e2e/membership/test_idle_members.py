@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from harness import detached
-from harness.traffic import Traffic
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.traffic import Traffic
 
 
 def per_renewal(site):

@@ -6,8 +6,8 @@ import json
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import NO_QUORUM
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.member.agent import NO_QUORUM
 
 
 @pytest.fixture(scope="module")

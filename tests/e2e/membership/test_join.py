@@ -11,7 +11,7 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 
 def picture(agent):

@@ -19,9 +19,9 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import run_command
-from harness.fleet import etcdctl
-from harness.httpproxy import HttpProxy, puts_of
+from harness.faults.fleet import etcdctl
+from harness.member.agent import run_command
+from harness.network.httpproxy import HttpProxy, puts_of
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 ENOUGH = 2  # seconds without a kill, and nothing to move: it is over

@@ -10,11 +10,11 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import NO_QUORUM
-from harness.etcdclient import b64
-from harness.hosting import External
-from harness.httpproxy import HttpProxy, puts_of
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.etcdclient import b64
+from harness.etcd.hosting import External
+from harness.member.agent import NO_QUORUM
+from harness.network.httpproxy import HttpProxy, puts_of
 
 
 def test_an_active_member_is_not_deleted_nor_an_unknown_one(trio):

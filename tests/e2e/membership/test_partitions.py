@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
 
 
 def test_connections_that_are_reset_again_and_again_demote_nobody(world3):

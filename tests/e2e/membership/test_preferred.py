@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from harness import released
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.releases import released
 
 PREFERRED = "collective.preferredmanager"
 ON_MGT1 = "collective.manager=mgt1 collective.managercandidates=mgt1,mgt2,mgt3"

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 PASSWORD = "secret.hardwaremanagementpassword"
 COMMUNITY = "secret.snmpcommunity"

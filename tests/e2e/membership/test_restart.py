@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 
 def granted(world, key):

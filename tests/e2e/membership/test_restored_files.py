@@ -2,7 +2,7 @@
 
 import pathlib
 
-from harness.findings import wait_finding
+from harness.member.findings import wait_finding
 
 FILES = "privkey.pem", "srvcert.pem", "cfg/myname", "cfg/collective"
 

@@ -6,11 +6,13 @@ import time
 
 import pytest
 
-from harness import EVENTUALLY, detached, released
-from harness.agent import spawn_command
-from harness.hosting import BuiltIn, External
-from harness.load import Load
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.hosting import BuiltIn, External
+from harness.faults.load import Load
+from harness.member.agent import spawn_command
+from harness.releases import released
 
 NODES = 300
 SOON = 20  # seconds; less than a lease has left

@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from harness.httpproxy import HttpProxy
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.network.httpproxy import HttpProxy
 
 
 def new_leader(world, old):

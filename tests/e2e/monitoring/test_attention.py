@@ -7,8 +7,8 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.member.agent import COMMAND
 
 ONE_ETCD = "; it is not redundant, because the external etcd has fewer than three members"
 

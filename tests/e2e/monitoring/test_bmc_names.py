@@ -6,10 +6,10 @@ import pathlib
 
 import pytest
 
-from harness.hosting import External
-from harness.names import NameServer
-from harness.standin import StandIn
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.network.names import NameServer
+from harness.standins.standin import StandIn
 
 pytestmark = pytest.mark.needs("root")
 

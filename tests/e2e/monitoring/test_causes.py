@@ -8,11 +8,11 @@ import socket
 import pytest
 
 from harness import EVENTUALLY
-from harness.clock import Clock
-from harness.edits import content, moved, option
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.hurried import DAY, Hurried
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.member.clock import Clock
+from harness.member.edits import content, moved, option
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.member.hurried import DAY, Hurried
 
 
 def hurried_site(site, folder, size):

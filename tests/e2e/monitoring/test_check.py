@@ -11,13 +11,14 @@ import time
 
 import pytest
 
-from harness import detached, released
-from harness.confluent import CONFLUENT
-from harness.deploying import DeadMount, Deployers, run
-from harness.findings import wait_finding, wait_no_finding
-from harness.keepalived import HEALTH, mount_configuration
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.confluent.real import CONFLUENT
+from harness.deployment.deploying import DeadMount, Deployers, run
+from harness.etcd import detached
+from harness.member.findings import wait_finding, wait_no_finding
+from harness.network.keepalived import HEALTH, mount_configuration
+from harness.releases import released
 
 pytestmark = pytest.mark.confluent
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from harness.confluent_machine import Room
-from harness.confluent_steps import enable, repeat
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.machines.confluent_machine import Room
+from harness.machines.confluent_steps import enable, repeat
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 

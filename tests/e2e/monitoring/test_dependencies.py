@@ -9,18 +9,19 @@ import subprocess
 
 import pytest
 
-from harness import EVENTUALLY, detached
-from harness.clock import Clock
-from harness.edits import reload
-from harness.etcd import SMALL
-from harness.findings import PROMPTLY, findings, wait_finding, wait_no_finding
-from harness.guard import Group, Guard
-from harness.hosting import External
-from harness.hurried import DAY, Hurried, hurried_pair
-from harness.networks import Namespaces
-from harness.small_disk import small_disks  # noqa: F401 (a fixture)
-from harness.standin import StandIn
-from harness.wait import holds_for, wait_until
+from harness import EVENTUALLY
+from harness.base.small_disk import small_disks  # noqa: F401 (a fixture)
+from harness.base.wait import holds_for, wait_until
+from harness.etcd import detached
+from harness.etcd.cluster import SMALL
+from harness.etcd.hosting import External
+from harness.member.clock import Clock
+from harness.member.edits import reload
+from harness.member.findings import PROMPTLY, findings, wait_finding, wait_no_finding
+from harness.member.guard import Group, Guard
+from harness.member.hurried import DAY, Hurried, hurried_pair
+from harness.network.networks import Namespaces
+from harness.standins.standin import StandIn
 
 
 @pytest.fixture(scope="module", name="two")

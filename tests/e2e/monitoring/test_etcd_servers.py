@@ -7,12 +7,12 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcd import restore_snapshot
-from harness.findings import findings
-from harness.hosting import External
-from harness.networks import Namespaces
-from harness.proxy import Proxy
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.cluster import restore_snapshot
+from harness.etcd.hosting import External
+from harness.member.findings import findings
+from harness.network.networks import Namespaces
+from harness.network.proxy import Proxy
 
 
 def pair(world, servers=None):

@@ -5,11 +5,11 @@ import re
 
 import pytest
 
-from harness.certs import Authority
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.hosting import External
-from harness.networks import Namespaces
-from harness.wait import wait_until
+from harness.base.certs import Authority
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.network.networks import Namespaces
 
 
 def screen(member, *options):

@@ -3,10 +3,10 @@
 import pytest
 
 from harness import EVENTUALLY
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.firewall import on
-from harness.keepalived import FORMER_HEALTH, HEALTH, mount_configuration
-from harness.networks import Namespaces
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.network.firewall import on
+from harness.network.keepalived import FORMER_HEALTH, HEALTH, mount_configuration
+from harness.network.networks import Namespaces
 
 
 def configured(*addresses, script):

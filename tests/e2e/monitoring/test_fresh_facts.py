@@ -8,11 +8,11 @@ import shutil
 
 import pytest
 
-from harness.edits import content, option
-from harness.hosting import External
-from harness.released import use_released
-from harness.traffic import Traffic
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.etcd.traffic import Traffic
+from harness.member.edits import content, option
+from harness.releases.released import use_released
 
 
 def warnings(member):

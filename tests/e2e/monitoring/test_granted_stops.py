@@ -12,11 +12,11 @@ import shutil
 
 import pytest
 
-from harness.edits import content, moved, option
-from harness.findings import findings
-from harness.hosting import CLIENT_PORT, PEER_PORT, External
-from harness.networks import Namespaces
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import CLIENT_PORT, PEER_PORT, External
+from harness.member.edits import content, moved, option
+from harness.member.findings import findings
+from harness.network.networks import Namespaces
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 ROUNDS = int(os.environ.get("FAULT_ROUNDS", "24"))

@@ -7,15 +7,17 @@ import time
 
 import pytest
 
-from harness import EVENTUALLY, released, results, shipped
-from harness.confluent import BMC_PASSWORD
-from harness.confluents import followers
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.hosting import LONG_TTL
-from harness.ports import free_port
-from harness.small_disk import SIZE
-from harness.wait import holds_for, wait_until
-from harness.wire import Session
+from harness import EVENTUALLY
+from harness.base.ports import free_port
+from harness.base.small_disk import SIZE
+from harness.base.wait import holds_for, wait_until
+from harness.confluent.confluents import followers
+from harness.confluent.real import BMC_PASSWORD
+from harness.etcd.hosting import LONG_TTL
+from harness.faults import results, shipped
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.member.wire import Session
+from harness.releases import released
 
 pytestmark = pytest.mark.needs("root")
 

@@ -7,10 +7,11 @@ import subprocess
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.standin import StandIn
-from harness.terminal import on_terminal, read_until
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.terminal import on_terminal, read_until
+from harness.base.wait import wait_until
+from harness.releases import released
+from harness.standins.standin import StandIn
 
 NO_QUORUM = "1 of 3 voters would be left, and 2 are needed"
 

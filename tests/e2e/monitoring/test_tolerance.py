@@ -3,10 +3,10 @@
 import pytest
 
 from harness import EVENTUALLY
-from harness.findings import wait_finding
-from harness.hosting import BuiltIn
-from harness.networks import Namespaces
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import BuiltIn
+from harness.member.findings import wait_finding
+from harness.network.networks import Namespaces
 
 
 def wait_tolerated(member, servers, summary=None):

@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.released import use_released
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.releases.released import use_released
 
 
 def wait_check(member, status, line):

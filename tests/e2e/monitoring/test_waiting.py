@@ -3,8 +3,8 @@
 import os
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.terminal import finish, on_terminal, read_until
+from harness.base.terminal import finish, on_terminal, read_until
+from harness.member.agent import COMMAND
 
 
 def test_a_terminal_shows_what_is_missing_and_a_script_gets_only_the_result(world):

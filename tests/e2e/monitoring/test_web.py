@@ -17,16 +17,16 @@ import urllib.request
 import pytest
 
 from harness import EVENTUALLY
-from harness.browser import DIRECT, Browser
-from harness.findings import wait_finding, wait_no_finding
-from harness.hardware import managed, with_programs
-from harness.hosting import External
-from harness.paths import E2E, TOP
-from harness.ports import free_port
-from harness.process import Process
-from harness.released import use_released
-from harness.required import missing
-from harness.wait import wait_until
+from harness.base.paths import E2E, TOP
+from harness.base.ports import free_port
+from harness.base.process import Process
+from harness.base.required import missing
+from harness.base.wait import wait_until
+from harness.confluent.hardware import managed, with_programs
+from harness.etcd.hosting import External
+from harness.manual.browser import DIRECT, Browser
+from harness.member.findings import wait_finding, wait_no_finding
+from harness.releases.released import use_released
 
 RULES = os.path.join(TOP, "etc/prometheus-alerts.yml")
 MARKUP = "<img src=x onerror=alert(1)> <b>\"new\" & 'disks'</b></script>"

@@ -8,11 +8,11 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.backup import collective, load, save
-from harness.hosting import External
-from harness.terminal import echoes, on_terminal, read_until
-from harness.wait import wait_until
+from harness.base.terminal import echoes, on_terminal, read_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.agent import COMMAND
+from harness.member.backup import collective, load, save
 
 PASSWORD = "correct horse battery staple"
 

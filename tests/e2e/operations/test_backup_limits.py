@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from harness.backup import collective, load, save
-from harness.hosting import External
+from harness.etcd.hosting import External
+from harness.member.backup import collective, load, save
 
 VALUE_MAX = 256 << 10
 ACCOUNTS_MAX = 4096

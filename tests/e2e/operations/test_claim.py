@@ -6,8 +6,8 @@ import threading
 import pytest
 
 from harness import EVENTUALLY
-from harness.wait import wait_until
-from harness.wire import Session
+from harness.base.wait import wait_until
+from harness.member.wire import Session
 
 
 def manager(world, node):

@@ -10,12 +10,12 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import AGENT
-from harness.backup import collective, load, save
-from harness.confluent import PLACES, is_older_than
-from harness.hosting import External
-from harness.paths import E2E
-from harness.wait import wait_until
+from harness.base.paths import E2E
+from harness.base.wait import wait_until
+from harness.confluent.real import PLACES, is_older_than
+from harness.etcd.hosting import External
+from harness.member.agent import AGENT
+from harness.member.backup import collective, load, save
 
 
 @pytest.fixture(scope="module")

@@ -8,11 +8,11 @@ import shutil
 
 import pytest
 
-from harness.backup import collective, load, save
-from harness.confluent_machine import Room
-from harness.hosting import External
-from harness.paths import E2E, TOP
-from harness.wait import wait_until
+from harness.base.paths import E2E, TOP
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.machines.confluent_machine import Room
+from harness.member.backup import collective, load, save
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 RECORD_TO = os.environ.get("RECORD_TO")

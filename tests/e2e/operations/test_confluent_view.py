@@ -8,10 +8,10 @@ import shutil
 
 import pytest
 
-from harness.backup import collective, load
-from harness.hosting import External
-from harness.paths import E2E
-from harness.wait import wait_until
+from harness.base.paths import E2E
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.backup import collective, load
 
 RECORD_TO = os.environ.get("RECORD_TO")
 RECORDED = os.path.join(E2E, "recorded", "dumps")

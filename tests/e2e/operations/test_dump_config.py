@@ -6,12 +6,12 @@ import subprocess
 
 import pytest
 
-from harness import released
-from harness.backup import collective, load, save
-from harness.config_dump import FILE, dump
-from harness.config_dump import make_mgt1  # noqa: F401 (a fixture)
-from harness.users import ask, catch_up, stored
-from harness.users import make_members  # noqa: F401 (a fixture)
+from harness.member.backup import collective, load, save
+from harness.member.config_dump import FILE, dump
+from harness.member.config_dump import make_mgt1  # noqa: F401 (a fixture)
+from harness.member.users import ask, catch_up, stored
+from harness.member.users import make_members  # noqa: F401 (a fixture)
+from harness.releases import released
 
 EXPECTED = """{
     "nodegroups": {

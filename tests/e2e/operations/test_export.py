@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from harness.backup import collective, load, save
-from harness.confluent import PLACES, is_older_than
-from harness.paths import TOP
+from harness.base.paths import TOP
+from harness.confluent.real import PLACES, is_older_than
+from harness.member.backup import collective, load, save
 
 TABLE = TOP / "agent/logic/expression/attributes.def"
 ROW = r'^ATTRIBUTE\("([^"]+)", (TEXT|BOOLEAN|SECRET|HASH), (?!GROUP)(\w+), \w+, (\w+), (?:NULL|"(\S+?)[ "])'

@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from harness.released import use_released
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.releases.released import use_released
 
 
 def remove_singly(member, count):

@@ -4,8 +4,8 @@ import shlex
 
 import pytest
 
-from harness import released
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.releases import released
 
 
 def warnings(answer):

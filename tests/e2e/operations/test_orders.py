@@ -6,10 +6,10 @@ import re
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import run_command
-from harness.etcd import SMALL
-from harness.hosting import External
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.cluster import SMALL
+from harness.etcd.hosting import External
+from harness.member.agent import run_command
 
 WHEN = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
 

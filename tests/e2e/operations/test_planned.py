@@ -10,10 +10,10 @@ import threading
 import pytest
 
 from harness import EVENTUALLY
-from harness.hosting import External
-from harness.reader import as_reader
-from harness.wait import holds_for, wait_until
-from harness.wire import Session
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
+from harness.member.reader import as_reader
+from harness.member.wire import Session
 
 
 class Trio:

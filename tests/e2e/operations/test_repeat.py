@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from harness.agent import run_command
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.member.agent import run_command
 
 
 def facts(member, *args, **kwargs):

@@ -7,12 +7,12 @@ import shutil
 
 import pytest
 
-from harness.backup import collective, load, save
-from harness.config_dump import FILE, dump
-from harness.config_dump import make_mgt1  # noqa: F401 (a fixture)
-from harness.terminal import at_terminal, finish, read_until
-from harness.users import ask, stored
-from harness.users import make_members  # noqa: F401 (a fixture)
+from harness.base.terminal import at_terminal, finish, read_until
+from harness.member.backup import collective, load, save
+from harness.member.config_dump import FILE, dump
+from harness.member.config_dump import make_mgt1  # noqa: F401 (a fixture)
+from harness.member.users import ask, stored
+from harness.member.users import make_members  # noqa: F401 (a fixture)
 
 SECRET = "secret.hardwaremanagementpassword"
 

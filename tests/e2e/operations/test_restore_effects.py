@@ -6,11 +6,11 @@ import re
 
 import pytest
 
-from harness.backup import change_key, collective, load
-from harness.manual import DOCS
-from harness.terminal import at_terminal, finish, read_until
-from harness.users import ask
-from harness.users import make_members  # noqa: F401 (a fixture)
+from harness.base.terminal import at_terminal, finish, read_until
+from harness.manual.pages import DOCS
+from harness.member.backup import change_key, collective, load
+from harness.member.users import ask
+from harness.member.users import make_members  # noqa: F401 (a fixture)
 
 SECRET = "secret.hardwaremanagementpassword"
 TOKEN = "secret.selfapiarmtoken"

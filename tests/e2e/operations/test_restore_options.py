@@ -7,10 +7,10 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.backup import collective, load, save
-from harness.released import use_released
-from harness.terminal import at_terminal, finish, read_until
+from harness.base.terminal import at_terminal, finish, read_until
+from harness.member.agent import COMMAND
+from harness.member.backup import collective, load, save
+from harness.releases.released import use_released
 
 SECRET = "secret.hardwaremanagementpassword"
 NOTHING = "Would change nothing; nothing was written\n"

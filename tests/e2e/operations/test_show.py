@@ -7,8 +7,8 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.member.agent import COMMAND
 
 
 @pytest.mark.smoke

@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-from harness.backup import collective, load
-from harness.hosting import BuiltIn
-from harness.released import use_released
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import BuiltIn
+from harness.member.backup import collective, load
+from harness.releases.released import use_released
 
 SECRET = "secret.hardwaremanagementpassword"
 RESTORED = "restored 3 nodes and 3 groups; restored 1 user and 0 user groups\n"

@@ -1,5 +1,5 @@
 """An agent stops while a request is open."""
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 
 def test_a_second_signal_ends_an_agent_in_order_while_a_write_waits_for_etcd(world):

@@ -8,10 +8,12 @@ import time
 
 import pytest
 
-from harness import EVENTUALLY, detached, released
-from harness.hosting import BuiltIn
-from harness.load import GAP, TIMEOUT, Load, Refused, Writer
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.etcd import detached
+from harness.etcd.hosting import BuiltIn
+from harness.faults.load import GAP, TIMEOUT, Load, Refused, Writer
+from harness.releases import released
 
 
 def ok(member, *words):

@@ -11,15 +11,15 @@ import threading
 import pytest
 
 from harness import EVENTUALLY
-from harness.agent import COMMAND
-from harness.backup import change_key, collective, load
-from harness.hosting import External, Migrating
-from harness.httpproxy import HttpProxy
-from harness.installer import together
-from harness.released import use_released
-from harness.terminal import finish, on_terminal, read_until
-from harness.users import ask
-from harness.wait import wait_until
+from harness.base.terminal import finish, on_terminal, read_until
+from harness.base.wait import wait_until
+from harness.deployment.installer import together
+from harness.etcd.hosting import External, Migrating
+from harness.member.agent import COMMAND
+from harness.member.backup import change_key, collective, load
+from harness.member.users import ask
+from harness.network.httpproxy import HttpProxy
+from harness.releases.released import use_released
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
 PARTIAL = 4

@@ -13,11 +13,12 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
 # pylint: disable=wrong-import-position
-from harness import EVENTUALLY, released  # noqa: E402
-from harness.agent import run_command  # noqa: E402
-from harness.hosting import External  # noqa: E402
+from harness import EVENTUALLY  # noqa: E402
+from harness.base.wait import wait_until  # noqa: E402
+from harness.etcd.hosting import External  # noqa: E402
+from harness.member.agent import run_command  # noqa: E402
+from harness.releases import released  # noqa: E402
 from harness.site import Site  # noqa: E402
-from harness.wait import wait_until  # noqa: E402
 
 LONG = "long " * 500 + "end"
 SECRETS = ("secret.hardwaremanagementuser", "secret.hardwaremanagementpassword", "secret.ipmikg",

@@ -19,12 +19,13 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 
 import record  # noqa: E402 (needs the path)
-from harness import detached, released  # noqa: E402 (needs the path)
-from harness.networks import Recorded  # noqa: E402 (needs the path)
-from harness.released_site import folders_of, pack  # noqa: E402 (needs the path)
-from harness.services import CONFLUENT, DROP_IN, Services  # noqa: E402 (needs the path)
+from harness.base.wait import wait_until  # noqa: E402 (needs the path)
+from harness.confluent.services import CONFLUENT, DROP_IN, Services  # noqa: E402 (needs the path)
+from harness.etcd import detached  # noqa: E402 (needs the path)
+from harness.network.networks import Recorded  # noqa: E402 (needs the path)
+from harness.releases import released  # noqa: E402 (needs the path)
+from harness.releases.released_site import folders_of, pack  # noqa: E402 (needs the path)
 from harness.site import Site  # noqa: E402 (needs the path)
-from harness.wait import wait_until  # noqa: E402 (needs the path)
 
 RELEASE, COMMIT = "0.2.0", "d44c2b48"
 SPARE = 200

@@ -14,10 +14,10 @@ sys.path.insert(0, os.path.dirname(HERE))
 
 import record  # noqa: E402 (needs the path)
 import record_0_2_0 as former  # noqa: E402 (needs the path)
-from harness.findings import wait_finding  # noqa: E402 (needs the path)
-from harness.following_services import FollowingServices  # noqa: E402 (needs the path)
-from harness.services import AGENT, CONFLUENT  # noqa: E402 (needs the path)
-from harness.wait import wait_until  # noqa: E402 (needs the path)
+from harness.base.wait import wait_until  # noqa: E402 (needs the path)
+from harness.confluent.following_services import FollowingServices  # noqa: E402 (needs the path)
+from harness.confluent.services import AGENT, CONFLUENT  # noqa: E402 (needs the path)
+from harness.member.findings import wait_finding  # noqa: E402 (needs the path)
 
 RELEASE, COMMIT = "0.3.0", "dbf16303"
 ACCOUNTS = (

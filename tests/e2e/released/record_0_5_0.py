@@ -13,9 +13,9 @@ import record_0_4_0 as former
 from record_0_2_0 import catch_up, run
 from record_0_3_0 import record_collective, record_confluent, succeed
 
-from harness.backup import save
-from harness.released_site import FOLDER, define_roles
-from harness.users import ask, stored
+from harness.member.backup import save
+from harness.member.users import ask, stored
+from harness.releases.released_site import FOLDER, define_roles
 
 RELEASE, COMMIT = "0.5.0", "3eb14fee"
 ROLES = """allowedbyrole:

@@ -9,8 +9,8 @@ import record_0_5_0 as former
 from record_0_2_0 import run
 from record_0_3_0 import record_collective, record_confluent, succeed
 
-from harness.released_site import define_roles
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.releases.released_site import define_roles
 
 RELEASE, COMMIT = "0.6.0", "6c7a66c0"
 

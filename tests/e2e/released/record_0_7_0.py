@@ -10,9 +10,9 @@ from record_0_2_0 import catch_up, run
 from record_0_3_0 import record_collective, record_confluent
 from record_0_5_0 import ROLES
 
-from harness.node_key import new_hash
-from harness.released_site import define_roles
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.deployment.node_key import new_hash
+from harness.releases.released_site import define_roles
 
 RELEASE, COMMIT = "0.7.0", "dbf8a1a1"
 INSTALLERS = ["installer1", "installer2"]

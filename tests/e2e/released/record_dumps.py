@@ -12,9 +12,9 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import record  # noqa: E402 (needs the path)
-from harness import released  # noqa: E402 (needs the path)
-from harness.backup import collective, save  # noqa: E402 (needs the path)
-from harness.hosting import External  # noqa: E402 (needs the path)
+from harness.etcd.hosting import External  # noqa: E402 (needs the path)
+from harness.member.backup import collective, save  # noqa: E402 (needs the path)
+from harness.releases import released  # noqa: E402 (needs the path)
 from harness.site import Site  # noqa: E402 (needs the path)
 
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")

@@ -6,11 +6,11 @@ import subprocess
 
 import pytest
 
-from harness import released
-from harness.agent import AGENT
-from harness.answers import ask, bundle_format, check_answers, check_secrets, told
-from harness.hosting import External
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.agent import AGENT
+from harness.releases import released
+from harness.releases.answers import ask, bundle_format, check_answers, check_secrets, told
 
 # What was in etcd in clear, because only the exact spelling custom.nodesecret was a secret.
 CLEAR = ("r1u02", "custom.nodesecret.Door", "open {sesame}\n")

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from harness import released
-from harness.backup import change_key, collective, save
-from harness.config_dump import FILE, dump
-from harness.users import make_members  # noqa: F401 (a fixture)
+from harness.member.backup import change_key, collective, save
+from harness.member.config_dump import FILE, dump
+from harness.member.users import make_members  # noqa: F401 (a fixture)
+from harness.releases import released
 
 RECORDED = released.load("dumps.json")
 

@@ -4,16 +4,17 @@ import os
 
 import pytest
 
-from harness import detached, released
-from harness.agent import COMMAND
-from harness.confluents import followers
-from harness.findings import wait_finding, wait_no_finding
-from harness.following import start_bridge
-from harness.guard import Guard
-from harness.installer import STEPS, Installer, arm
-from harness.load import Load
-from harness.standin import StandIn
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.confluent.confluents import followers
+from harness.confluent.following import start_bridge
+from harness.deployment.installer import STEPS, Installer, arm
+from harness.etcd import detached
+from harness.faults.load import Load
+from harness.member.agent import COMMAND
+from harness.member.findings import wait_finding, wait_no_finding
+from harness.member.guard import Guard
+from harness.releases import released
+from harness.standins.standin import StandIn
 
 FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", released.LAST]
 

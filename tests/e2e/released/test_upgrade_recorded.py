@@ -7,20 +7,21 @@ import subprocess
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.answers import ask, bundle_format, check_answers, check_secrets, told
-from harness.backup import collective, load as load_dump
-from harness.findings import wait_finding
-from harness.following_services import MASTER_KEY, UUID, FollowingServices
-from harness.load import judge_clusters
-from harness.networks import Recorded
-from harness.paths import TOP
-from harness.reader import as_reader
-from harness.released_site import FOLDER, define_roles, folders_of, load, unpack
-from harness.services import AGENT, BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
-from harness.users import stored
-from harness.wait import wait_until
-from harness.wire import Session
+from harness import EVENTUALLY
+from harness.base.paths import TOP
+from harness.base.wait import wait_until
+from harness.confluent.following_services import MASTER_KEY, UUID, FollowingServices
+from harness.confluent.services import AGENT, BRIDGE, CONFLUENT, DROP_IN, GUARD, Services
+from harness.faults.load import judge_clusters
+from harness.member.backup import collective, load as load_dump
+from harness.member.findings import wait_finding
+from harness.member.reader import as_reader
+from harness.member.users import stored
+from harness.member.wire import Session
+from harness.network.networks import Recorded
+from harness.releases import released
+from harness.releases.answers import ask, bundle_format, check_answers, check_secrets, told
+from harness.releases.released_site import FOLDER, define_roles, folders_of, load, unpack
 
 
 def shipped(name):

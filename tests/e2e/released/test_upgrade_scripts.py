@@ -11,10 +11,11 @@ import subprocess
 
 import pytest
 
-from harness import EVENTUALLY, released
-from harness.agent import run_command
-from harness.hosting import External
-from harness.wait import wait_until
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.agent import run_command
+from harness.releases import released
 
 pytestmark = pytest.mark.slow
 

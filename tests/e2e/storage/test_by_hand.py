@@ -2,8 +2,8 @@
 
 import pytest
 
-from harness.hosting import External
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
 
 
 @pytest.mark.usefixtures("short_leases")

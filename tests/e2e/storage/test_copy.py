@@ -8,8 +8,8 @@ import struct
 import pytest
 
 from harness import EVENTUALLY
-from harness.hosting import External
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
 
 NODES = 200
 MANY = 2000

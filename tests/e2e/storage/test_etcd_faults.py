@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from harness.agent import NO_QUORUM
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.member.agent import NO_QUORUM
 
 
 @pytest.mark.takes(33)

@@ -5,14 +5,14 @@ import subprocess
 
 import pytest
 
-from harness.edits import reload
-from harness.findings import findings, wait_finding, wait_no_finding
-from harness.hosting import External
-from harness.hurried import DAY, hurried_pair
-from harness.paths import TOP
-from harness.ports import free_port
-from harness.process import Process
-from harness.wait import wait_until
+from harness.base.paths import TOP
+from harness.base.ports import free_port
+from harness.base.process import Process
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.edits import reload
+from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.member.hurried import DAY, hurried_pair
 
 MANUAL = os.path.join(TOP, "docs", "reference", "etcd.md")
 OF_MGT2 = "collective.manager=mgt2 collective.managercandidates=mgt1,mgt2"

@@ -9,11 +9,11 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.etcd import SMALL
-from harness.fleet import ROOM
-from harness.hosting import External
-from harness.required import missing
-from harness.wait import holds_for, wait_until
+from harness.base.required import missing
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.cluster import SMALL
+from harness.etcd.hosting import External
+from harness.faults.fleet import ROOM
 
 
 @pytest.mark.usefixtures("short_leases")

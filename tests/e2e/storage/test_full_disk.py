@@ -9,13 +9,13 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.hosting import External
-from harness.load import Load
-from harness.required import missing
-from harness.small_disk import ETCD_SIZE, SIZE
-from harness.small_disk import small_disks  # noqa: F401 (a fixture)
-from harness.standin import StandIn
-from harness.wait import wait_until
+from harness.base.required import missing
+from harness.base.small_disk import ETCD_SIZE, SIZE
+from harness.base.small_disk import small_disks  # noqa: F401 (a fixture)
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.faults.load import Load
+from harness.standins.standin import StandIn
 
 pytestmark = pytest.mark.needs("root", "nsenter")
 

@@ -12,8 +12,8 @@ import time
 import pytest
 
 from harness import EVENTUALLY
-from harness.wait import wait_until
-from harness.wire import JSON, Session
+from harness.base.wait import wait_until
+from harness.member.wire import JSON, Session
 
 SECONDS = float(os.environ.get("HISTORY_SECONDS", "20"))
 SEEDS = [int(s) for s in os.environ.get("HISTORY_SEED", "1").split(",")]

@@ -5,12 +5,12 @@ import time
 
 import pytest
 
-from harness import released
-from harness.backup import collective
-from harness.hosting import External
-from harness.httpproxy import HttpProxy
-from harness.standin import StandIn
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.backup import collective
+from harness.network.httpproxy import HttpProxy
+from harness.releases import released
+from harness.standins.standin import StandIn
 
 COUNT = 1000
 

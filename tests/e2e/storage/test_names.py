@@ -4,9 +4,9 @@ import signal
 
 import pytest
 
-from harness.hosting import External
-from harness.names import NameServer
-from harness.wait import holds_for, wait_until
+from harness.base.wait import holds_for, wait_until
+from harness.etcd.hosting import External
+from harness.network.names import NameServer
 
 HOST = "etcd1.example.net"
 

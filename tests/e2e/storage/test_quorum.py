@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from harness.agent import NO_QUORUM, run_command
-from harness.hosting import External
-from harness.wait import wait_until
+from harness.base.wait import wait_until
+from harness.etcd.hosting import External
+from harness.member.agent import NO_QUORUM, run_command
 
 OLD = re.compile(r"Showing cached data from \S+ ago \(revision \d+\)(; for details run collective show)?\n")
 

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from harness import EVENTUALLY
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 PASSWORD = "secret.hardwaremanagementpassword"
 COMMUNITY = "secret.snmpcommunity"

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from harness.wait import wait_until
+from harness.base.wait import wait_until
 
 SECRET = "open sesame 4711"
 GRACE = 3  # seconds in which a member that has started waits for etcd, before it tells what it has on disk

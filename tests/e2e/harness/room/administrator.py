@@ -6,7 +6,7 @@ import json
 import re
 import time
 
-from ..installer import together
+from ..deployment.installer import together
 
 # A finding is acted on when it has lasted this long, and this long after the last action.
 LASTING = 15  # seconds

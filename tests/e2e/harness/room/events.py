@@ -11,9 +11,9 @@ import shutil
 import signal
 import time
 
-from ..confluent import BMC_PASSWORD, BMC_USER, CONFLUENT
-from ..installer import together
-from ..small_disk import fill
+from ..base.small_disk import fill
+from ..confluent.real import BMC_PASSWORD, BMC_USER, CONFLUENT
+from ..deployment.installer import together
 from . import administrator
 from .server import TEMPLATE
 

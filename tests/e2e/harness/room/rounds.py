@@ -8,8 +8,8 @@ import random
 import re
 import time
 
-from ..agent import SANITIZER_REPORT
-from ..wait import wait_until
+from ..base.wait import wait_until
+from ..member.agent import SANITIZER_REPORT
 from . import administrator
 from .events import EVENTS, restart_agents
 from .site import NODES

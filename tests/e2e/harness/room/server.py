@@ -7,15 +7,15 @@ import pathlib
 import shutil
 import subprocess
 
-from .. import confluent_machine, standin_machine
-from ..clock import PRELOADED, Clock
-from ..confluent import CONFLUENT
-from ..confluent_steps import repeat
-from ..etcd import etcd_binary
-from ..machine import RELEASE
-from ..real_nodes import APACHE, FILES, HTTPD, WANTED
-from ..wait import wait_until
-from ..paths import E2E
+from ..base.paths import E2E
+from ..base.wait import wait_until
+from ..confluent.real import CONFLUENT
+from ..deployment.real_nodes import APACHE, FILES, HTTPD, WANTED
+from ..etcd.cluster import etcd_binary
+from ..machines import confluent_machine, standin_machine
+from ..machines.confluent_steps import repeat
+from ..machines.machine import RELEASE
+from ..member.clock import PRELOADED, Clock
 
 DATA = "/var/lib/collectived", "/var/lib/collectived-etcd"
 LOGS = "/var/log/confluent"

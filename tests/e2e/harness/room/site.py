@@ -12,16 +12,16 @@ import signal
 import subprocess
 import time
 
-from ..confluent import BMC_PASSWORD, BMC_USER, CONFLUENT
-from ..confluent_machine import Room
-from ..confluent_steps import repeat
-from ..installer import together
-from ..netns import Host
-from ..process import Process
-from ..real_nodes import ip
-from ..required import missing
-from ..second_network import CAMPUS
-from ..wait import holds_for, wait_until
+from ..base.process import Process
+from ..base.required import missing
+from ..base.wait import holds_for, wait_until
+from ..confluent.real import BMC_PASSWORD, BMC_USER, CONFLUENT
+from ..deployment.installer import together
+from ..deployment.real_nodes import ip
+from ..machines.confluent_machine import Room
+from ..machines.confluent_steps import repeat
+from ..network.netns import Host
+from ..network.second_network import CAMPUS
 from .server import CONFLUENT_UID, Server
 
 NODES = [f"n{number}" for number in range(1, 9)]  # the last two are the rack of the service node

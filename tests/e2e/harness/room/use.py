@@ -9,12 +9,12 @@ import ssl
 import threading
 import time
 
-from ..confluent import CONFLUENT, answers_in_upper_case
-from ..follower import crypt
-from ..follower_link import Frames, tls_context
-from ..installer import NO_WAIT, together
-from ..node_key import Handshake
-from ..wire import TEXT, Session
+from ..confluent.real import CONFLUENT, answers_in_upper_case
+from ..deployment.installer import NO_WAIT, together
+from ..deployment.node_key import Handshake
+from ..member.wire import TEXT, Session
+from ..standins.follower import crypt
+from ..standins.follower_link import Frames, tls_context
 from .server import LOGS
 from .site import NODES, PASSWORD, USER
 

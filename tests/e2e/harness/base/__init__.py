@@ -1,0 +1,1 @@
+"""Processes, ports, files and waiting. Nothing here knows the product."""

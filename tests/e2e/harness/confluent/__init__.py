@@ -1,0 +1,1 @@
+"""A confluent beside an agent (following.py), and the real one (real.py)."""

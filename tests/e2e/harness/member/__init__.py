@@ -1,0 +1,1 @@
+"""One agent (agent.py): its socket, commands, files, clock and findings."""

@@ -1,6 +1,0 @@
-"""Folders of the source."""
-
-import pathlib
-
-E2E = pathlib.Path(__file__).resolve().parents[1]
-TOP = E2E.parents[1]

@@ -1,0 +1,1 @@
+"""The programs of former releases, and the data that they have recorded."""

@@ -1,0 +1,48 @@
+"""Compares what an agent answers with what a release answered when its data were recorded."""
+
+import json
+
+from ..member.agent import run_command
+
+# Values with a line end were printed over several lines, of which one could look like another node's.
+LINES = ("first\nsecond", "first\\nsecond")
+
+
+def ask(agent, *question):
+    """[exit status, standard output, standard error]"""
+    program, *args = question
+    if program == "collective":
+        got = agent.collective(*args)
+        return [got.rc, got.out, got.err]
+    return list(run_command(program, *args, socket=agent.socket, command=agent.command))
+
+
+def told(agent, *question):
+    """The answer of a command that succeeds."""
+    rc, out, err = ask(agent, *question)
+    assert rc == 0, (question, rc, out, err)
+    return out.replace(*LINES)
+
+
+def check_answers(agent, recorded, leave_out=()):
+    for question, (rc, out, _) in recorded["answers"]:
+        assert rc == 0
+        if question[1:2] and question[1] in leave_out:
+            continue
+        if "history" in question:
+            # the newest is told last, and more has happened since
+            entries = json.loads(told(agent, *question))["history"]
+            assert all(entry in entries for entry in json.loads(out)["history"]), question
+        else:
+            assert told(agent, *question) == out.replace(*LINES), question
+
+
+def check_secrets(agent, recorded):
+    for node, secrets in recorded["secrets"].items():
+        for name, value in secrets.items():
+            assert told(agent, "collective", "secret", "get", node, name) == value, (node, name)
+
+
+def bundle_format(agent):
+    with open(agent.path("cfg", "collective"), encoding="ascii") as f:
+        return int(f.readline().split()[1])
