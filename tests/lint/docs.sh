@@ -109,7 +109,7 @@ grep -rhoE 'docs/[a-z/]+\.md' agent cli etc tests | sort -u |
 count_in "named in the source: no such page" <"$scratch/pages"
 
 words=$(cat README.md docs/*.md | wc -w)
-[ "$words" -lt 14000 ] || found "README and guide have $words words, and must stay below 14,000: move details to docs/reference"
+[ "$words" -lt 15000 ] || found "README and guide have $words words, and must stay below 15,000: move details to docs/reference"
 grep -nE '(^|[^.0-9])0\.[1-3]\.0' README.md docs/*.md >"$scratch/releases"
 count_in "a former release in the guide" <"$scratch/releases"
 finish

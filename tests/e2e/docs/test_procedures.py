@@ -3,6 +3,8 @@
 The shell finds the product's commands, and stand-ins for ssh and systemctl. Like the real one, the stand-in for
 systemctl returns before a server has begun to reboot or to power off."""
 
+import collections
+
 import pytest
 
 from harness.base.wait import wait_until
@@ -45,6 +47,28 @@ def test_the_procedures_work_as_they_are_written(new_site, tmp_path):
         room.place(name, site.agent(f"new-{name}"))
         room.type(lines)
         room.assert_well()
+
+
+@pytest.mark.takes(15)
+def test_one_server_is_rebooted_and_another_is_added(new_site, tmp_path):
+    site = new_site(confluent=None)
+    room = Room(site, tmp_path, site.grown(3))
+    mgt1, mgt2, _ = room.servers.values()
+    mgt1.run("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3")
+    mgt1.run(f"nodedefine n1-n{NODES} groups=compute")
+    room.shell("collective rebalance --unmanaged", "mgt1")
+
+    def has_started():
+        assert room.booted == ["mgt2"] and "mgt2" not in site.managers().values()
+        wait_until(mgt2.answers, "mgt2 to start")
+    (lines,) = blocks("Reboot one server")
+    room.type(lines, {"(wait until mgt2 has started again)": has_started})
+    room.assert_well()
+
+    room.place("mgt4", site.agent("mgt4"))
+    for lines in blocks("Add a server to a running site"):
+        room.type(lines)
+    assert sorted(collections.Counter(site.managers().values()).values()) == [7, 7, 8, 8]
 
 
 @pytest.mark.takes(40)

@@ -18,7 +18,7 @@ from harness.releases.released import use_released
 
 MIGRATION, MOVED = "etcd/migration", "etcd/moved"
 MOVE_GAP = 30  # seconds: writes are refused from the start of a migration until all members have switched
-PAGE = os.path.join(TOP, "docs", "operation.md")
+PAGE = os.path.join(TOP, "docs", "reference", "builtin-etcd.md")
 OWN = "The collective uses the built-in etcd now, which begins on {}\n"
 EXTERNAL = "The collective has moved to the external etcd in collective.conf\n"
 
@@ -32,9 +32,9 @@ def make_moving(new_site):
 
 
 def procedure():
-    """The commands in docs/operation.md: [(title of the member, arguments, what is printed)]."""
+    """The commands of the manual: [(title of the member, arguments, what is printed)]."""
     with open(PAGE, encoding="utf-8") as f:
-        section = f.read().split("\n## Move between built-in and external etcd\n")[1].split("\n## ")[0]
+        section = f.read().split("\n## Migration\n")[1].split("\n## ")[0]
     lines = [line[4:] for line in section.split("\n") if line.startswith("    ")]
     assert len(lines) % 2 == 0, lines
     found = []

@@ -10,7 +10,7 @@ class Reader:
 
     def __init__(self, room):
         self.room = room
-        self.mgt1, self.mgt2, self.mgt3 = room.servers.values()
+        self.mgt1, self.mgt2, self.mgt3, *_ = room.servers.values()
 
     def switch_on(self, *names):
         """Boots servers that were killed, from the disks that they have now."""
@@ -18,7 +18,7 @@ class Reader:
         for name in names:
             servers[name].names.close()
             servers[name] = self.room.SERVER(self.room, name, servers[name].host)
-        self.mgt1, self.mgt2, self.mgt3 = servers.values()
+        self.mgt1, self.mgt2, self.mgt3, *_ = servers.values()
         for name in names:
             servers[name].wait()
 

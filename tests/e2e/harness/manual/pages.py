@@ -2,6 +2,7 @@
 
 import os
 import re
+import textwrap
 
 from ..base.paths import TOP
 
@@ -28,7 +29,7 @@ def blocks(heading, name="operation.md"):
     """The indented blocks of a section, each a list of lines."""
     with open(os.path.join(DOCS, name), encoding="utf-8") as page:
         section = "\n" + page.read().split(f"## {heading}\n")[1].split("\n##")[0]
-    return [[line[4:] for line in block.splitlines()] for block in re.findall(r"\n\n((?: {4}.*\n)+)", section)]
+    return [textwrap.dedent(block).splitlines() for block in re.findall(r"\n\n((?: {4}.*\n)+)", section)]
 
 
 def commands_in(lines):
