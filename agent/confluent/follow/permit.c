@@ -82,8 +82,8 @@ const struct sm_machine permit_machine = {
 	.count = ARRAY_SIZE(states),
 };
 
-/* Confluent needs about 0.4 ms to stop serving a node. Writes from other confluents wait for this time, so its upper limit is
- * shorter than their timeout. */
+/* Confluent needs about 0.4 ms to stop serving a node, and gets 2 ms. Other members hold keys back for the whole time, so it
+ * stays below the time after which a write of their confluents fails. */
 usec_t permit_mute_time(size_t nodes)
 {
 	return usec_min(REACTION + (usec_t)nodes * 2 * USEC_PER_MSEC, 20 * USEC_PER_SEC);
@@ -186,11 +186,11 @@ static bool confluent_has_switched(const struct bridge_status *bridge)
 
 /*
  * Sets the revision that this member may confirm to members that wait before they hand out a key. Usually that is the revision
- * that confluent has applied. A confluent that serves no nodes can't answer one from old data, so it counts as having all that
- * the bridge has.
+ * that confluent has applied. A confluent that has obeyed the order to stop serving needs no keys, so it counts as having all
+ * that the bridge has.
  *
- * A status of the bridge may predate the order to stop serving. The order was sent before any view beyond the revision
- * p->refused, so only a status with a later revision shows whether confluent has obeyed.
+ * A status of the bridge may predate that order. The order was sent before any view beyond the revision p->refused, so only a
+ * status with a later revision shows whether confluent has obeyed.
  */
 static void permit_confirm(struct permit *p, const struct permit_facts *f)
 {
@@ -199,8 +199,8 @@ static void permit_confirm(struct permit *p, const struct permit_facts *f)
 	if (p->refused && bridge->revision > p->refused &&
 		(confluent_has_switched(bridge) || !confluent_is_busy(bridge)))
 		p->muted = true;
-	/* A bridge that has ended may have left confluent silenced. It then serves again only with the next bridge's view,
-	 * which is at least as new as the cache is now. */
+	/* A bridge that is stopped first makes confluent stop serving (`silenced`). Confluent then serves again only with the
+	 * next bridge's view, which is at least as new as the cache is now. */
 	if (p->silenced && bridge->state == BRIDGE_UNREACHABLE)
 		p->confirmed = f->cached;
 	else if (p->muted || (p->silenced && !confluent_runs(bridge)))
@@ -234,8 +234,8 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 	 * ends. */
 	if (took != USEC_NEVER && p->awaited.since)
 		p->slow -= f->now - p->awaited.since;
-	/* The wait is not confluent's fault while the agent lacks its lease, its bridge, or the awaited revision in its own
-	 * cache. The sum then starts again at zero. */
+	/* The wait is not confluent's fault while the agent lacks its lease or its bridge, or when its own cache still lacks
+	 * the awaited revision after `ttl`. The sum then starts again at zero. */
 	if (f->lease_end <= f->now || f->bridge.state == BRIDGE_UNREACHABLE ||
 		(f->cached < p->awaited.first && f->now > awaited_deadline(&p->awaited, f->ttl)))
 		p->slow = p->awaited.since ? p->awaited.since - f->now : 0;
@@ -283,8 +283,8 @@ static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
 	return f->bridge.needs_watchdog && !f->paused && permit_hang_due(p, f, 0);
 }
 
-/* True if a node's report that it is installed has waited too long for confluent. The node is about to reboot, and a confluent
- * that has missed the report would offer it the installer again. */
+/* True if a node's report that it is installed has waited too long. The node is about to reboot, and a confluent without a
+ * leader, which misses the report, would offer it the installer again. */
 static bool permit_report_due(struct permit *p, const struct permit_facts *f)
 {
 	/* A bridge that has just started needs the view before confluent can join it. The extra time is safe, because no node
@@ -418,8 +418,8 @@ static int permit_next_leased(struct permit *p, const struct permit_facts *f)
 {
 	const int state = p->sm.state;
 
-	/* If the lease of the last decision has ended, the grace begins, even if the lease is valid again by now. The agent may
-	 * have been frozen in between, and its nodes may have moved. */
+	/* If the end of the lease, as known at the last decision, has passed, the grace begins, even if the lease is valid
+	 * again by now. The agent may have been frozen in between, and its nodes may have moved. */
 	if (f->now >= p->lease_end || permit_due(p, f, f->lease_end))
 		return PERMIT_GRACE;
 	if (!permit_due(p, f, p->rest_end))
@@ -496,8 +496,8 @@ static void permit_grant(struct permit *p, const struct permit_facts *f)
 
 	if (state_is_leased(state))
 		p->lease_end = f->lease_end;
-	/* A starting agent allows no consoles yet, but already sets their end. That gives the guard a new deadline in place of
-	 * the shorter one that an earlier release may have left. */
+	/* A starting agent sends the bridge no order yet, so open consoles stay open. It already sets their end, to give the
+	 * guard a new deadline in place of the shorter one that an earlier release may have left. */
 	if (state_is_leased(state) || (state == PERMIT_STARTING && f->lease_end))
 		allow->consoles_until = f->lease_end + f->grace;
 	if (state == PERMIT_HOLDING)
@@ -537,14 +537,15 @@ static usec_t permit_close_by(const struct permit *p, const struct permit_facts 
 	return state_is_leased(p->sm.state) ? by : last;
 }
 
-/* Returns the time at which the guard kills a confluent that still serves nodes without a lease. Returns 0 if it can do no
- * harm: it has stopped serving, or it knows of no node that is pending or armed. */
+/* Returns the time at which the guard kills a confluent that still serves nodes without a lease. Returns 0 if confluent has
+ * stopped serving, if it knows of no pending or armed node of which this member is a candidate, or if the bridge is older than
+ * 0.5.0. */
 static usec_t permit_mute_by(const struct permit *p, const struct permit_facts *f)
 {
 	const struct bridge_status *bridge = &f->bridge;
 	const usec_t last = usec_max(p->allow.mute_by, bridge->mute_by);
 	/* Before the time `safe`, no key was handed out without this member: either its lease was valid, so the others waited
-	 * for it, or no member had quorum. */
+	 * for it, or no member that is eligible to lead had quorum. */
 	const usec_t safe = usec_max(f->lease_end, f->shared_at);
 	const usec_t by = safe ? safe + permit_mute_time(f->nodes) : 0;
 
@@ -564,8 +565,8 @@ static void permit_set_deadlines(struct permit *p, const struct permit_facts *f)
 
 	allow->close_by = permit_close_by(p, f);
 	allow->mute_by = permit_mute_by(p, f);
-	/* While this agent was frozen, the bridge may have cancelled the guard's deadline. The same deadline would now be
-	 * overdue, and kill confluent at once, so a changed one is at least REACTION away. */
+	/* While this agent was frozen, the bridge may have cancelled the guard's deadline. A changed deadline arms the guard
+	 * again, and an overdue one would kill confluent at once. So close_by is then at least REACTION away. */
 	if (allow->close_by && allow_deadline(allow) != before)
 		allow->close_by = usec_max(allow->close_by, f->now + REACTION);
 	if (allow->close_by && f->guard == PERMIT_GUARD_UNARMED && permit_wants_consoles(p, f))
@@ -576,8 +577,9 @@ static void permit_set_deadlines(struct permit *p, const struct permit_facts *f)
  * Records in p->refused the revision at which the bridge was ordered not to serve nodes, for permit_confirm(). The record is
  * dropped when the link to the bridge is lost, because the next bridge may not have the order.
  *
- * There is no record in the states in which confluent still answers running installers: a node may have found it whose arming
- * it has missed, so the other members have to wait for it. Resting is the exception, since its purpose is to end these waits.
+ * There is no record in the states in which confluent still answers running installers. A node may have been armed without this
+ * confluent knowing, and may ask it, so the other members have to wait for it. Resting is the exception, since its purpose is
+ * to end these waits.
  */
 static void permit_note_refusal(struct permit *p, const struct permit_facts *f)
 {

@@ -21,8 +21,9 @@
  * The bridge and the guard get these times in advance, so they hold while the agent hangs. The agent itself orders a kill only
  * for a reason in permit_kills.
  *
- * Other members hand out a node's key only when this member has confirmed that its confluent has it (barrier/barrier.h). A confluent
- * that serves no nodes needs no keys. So one that stays too slow is made to rest: it stops serving, and nobody waits for it.
+ * Other members hand out the key of one of this member's nodes only when this member has confirmed that its confluent has the key
+ * (barrier/barrier.h). A confluent that serves no nodes needs no keys. So one that stays too slow is made to rest: it stops serving,
+ * and nobody waits for it.
  */
 #ifndef FOLLOW_PERMIT_H
 #define FOLLOW_PERMIT_H

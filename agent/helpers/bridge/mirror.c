@@ -6,7 +6,7 @@
  * Why there are several queues. Confluent takes one call at a time, and needs seconds for a change of all nodes, whereas an
  * installer waits one second for its key. And it refuses a node whose group is missing. So the queues are served like this:
  *
- *     BEFORE_NODES   first; but every other call goes to AWAITED, unless that needs one of these entries
+ *     BEFORE_NODES   first; but every second call goes to AWAITED, unless that needs one of these entries
  *     AWAITED        next, for three calls in a row at most
  *     URGENT         likewise
  *     URGENT, NODES, AFTER_NODES, OVERLAY    take turns for the remaining calls
@@ -57,9 +57,9 @@ enum mirror_queue {
 /* What confluent lacks of a queued entry, and who waits for it. */
 struct debt {
 	enum mirror_queue queue;
-	int64_t since; /* the last revision at which confluent's entry was current; INT64_MAX: its data still are */
+	int64_t since; /* the last revision at which confluent's entry was current; INT64_MAX: it lacks no data */
 	int64_t ticket; /* the oldest ticket that waits for the entry; INT64_MAX: none does */
-	bool switches; /* the change opens or closes a console, or starts or stops serving the node */
+	bool switches; /* the change concerns the node's console, its manager, or whether it is served */
 };
 #define DEBT_NONE ((struct debt){QUEUES, INT64_MAX, INT64_MAX, false})
 
@@ -72,8 +72,8 @@ struct entry {
 	char *sent;    /* what `given` becomes if the call that is under way is applied */
 	bool sent_all; /* that call is the last one that the entry needs */
 	bool begun;    /* the first of the calls for its view was sent */
-	char *goal; /* the view that those calls complete, if the entry has changed since they began */
-	unsigned listing;   /* the last listing of its area in which the agent has sent it */
+	char *goal; /* the view that those calls complete, if the entry has changed and needs further calls */
+	unsigned listing;   /* the last one, from mirror_begin() on, that has named it */
 	struct list queued; /* its place in a queue */
 	struct debt owed;   /* valid while it is queued */
 	struct debt later;  /* while `begun`: the debt that remains after those calls */
@@ -81,9 +81,8 @@ struct entry {
 	unsigned failures;  /* failed calls that had only this entry */
 	unsigned number;    /* a member's number, from which its address is derived */
 	/* The remaining fields are for nodes only. */
-	bool own; /* this member is its manager */
-	unsigned
-		referred; /* how many attributes of this member's nodes name it, as their PDU, say */
+	bool own;	   /* this member is its manager */
+	unsigned referred; /* how many attributes of this member's nodes name it */
 	/* The number of the latest call of mirror_borrow(), if that call has named the node; otherwise 0. */
 	uint64_t requested;
 	bool gained;	  /* it has come from another manager, and its console is not open yet */
@@ -132,7 +131,7 @@ struct mirror {
 };
 
 #define MIRROR_CONSOLE "console.method"
-/* After so many failed calls, an entry is not sent again until it changes. */
+/* After so many failed calls, an entry is not sent again until it changes, or until the next load. */
 #define FAILURES_MAX 3
 #define mirror_foreach(e, m, area)                                                                 \
 	for ((e) = mirror_each(m, area, NULL); (e); (e) = mirror_each(m, area, e))
@@ -234,8 +233,8 @@ static enum mirror_queue entry_queue(const struct entry *e)
 
 static void debt_add(struct debt *sum, const struct entry *e, const struct debt *debt)
 {
-	/* Other entries keep their most urgent queue. A group's latest change alone decides whether it has to precede or follow
-	 * the nodes. */
+	/* A group's latest change alone decides whether it has to precede or follow the nodes. Other entries keep their most
+	 * urgent queue. */
 	sum->queue = e->area == MIRROR_GROUPS ? debt->queue : MIN(sum->queue, debt->queue);
 	sum->since = MIN(sum->since, debt->since);
 	sum->ticket = MIN(sum->ticket, debt->ticket);
@@ -271,8 +270,8 @@ static json *mirror_view(const struct mirror *m, const struct entry *e, bool loa
 /* Queues an entry whose data have changed. What differs is determined when its turn comes. */
 static void mirror_touch(struct mirror *m, struct entry *e)
 {
-	/* An entry may need two calls, one that sets attributes and one that clears others. Its view is frozen between them, or
-	 * a value that keeps changing would postpone the clearing for ever. */
+	/* An entry may need two calls, one that sets attributes and one that clears others. Except for a group, its view is
+	 * frozen between them, or a value that keeps changing would postpone the clearing for ever. */
 	if (e->begun && !e->sent_all && !e->goal && e->area != MIRROR_GROUPS) {
 		CLEANUP(json_wipep) json *view = mirror_view(m, e, false);
 
@@ -302,7 +301,7 @@ static void mirror_touch_overlay(struct mirror *m, struct entry *e)
 }
 
 /* Takes an entry whose calls are over out of its queue, and queues it again if it has changed meanwhile. Frees the entry if
- * neither the agent nor confluent has it any more. */
+ * nobody has it or refers to it any more. */
 static void mirror_settle(struct mirror *m, struct entry *e)
 {
 	bool changed = e->begun && e->later.queue != QUEUES;
@@ -338,8 +337,8 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 	mirror_foreach (e, m, MIRROR_NODES) {
 		if (e->own || !only_own)
 			mirror_touch_overlay(m, e);
-		/* When serving ends, nodes that are being deployed go first. They are the ones that will get a key from another
-		 * member, or report there that they are installed. */
+		/* When serving ends, and after a load, nodes that are being deployed go first. They are the ones that will get
+		 * a key from another member, or report there that they are installed. */
 		if (entry_is_deploying(e) && !only_own && m->service == MIRROR_SERVES)
 			mirror_hurry(m, e->name);
 	}
@@ -418,8 +417,8 @@ static void view_keep(json *view, const json *given, const char *attribute)
 		json_set(view, attribute, json_clone(json_get(given, attribute)));
 }
 
-/* Keeps a console that waits for its round as confluent has it. The node's other attributes are not delayed, and neither is the
- * closing of a console. */
+/* While a console waits for its round, the view keeps the method that confluent has. In its round, the view first closes it.
+ * The node's other attributes are not delayed, and neither is closing a console for another reason. */
 static void view_limit_to_pace(const struct entry *e, const json *given, json *view)
 {
 	if (!node_has_ipmi_console(view))
@@ -810,7 +809,8 @@ void mirror_free(struct mirror *m)
 /* Awaited and urgent entries may take so many calls in a row before the other queues get one. */
 #define PASSES_MAX 3
 
-/* Setting comes before clearing: a member that serves again has the new values before it makes offers. */
+/* Setting comes before clearing. Clearing a node's placeholder for its candidates can start boot offers, and confluent needs
+ * the node's new values before that. */
 enum step { STEP_NONE, STEP_DELETE, STEP_CREATE, STEP_SET, STEP_CLEAR };
 
 static const char *const functions[MIRROR_AREAS][STEP_CLEAR + 1] = {
@@ -1101,7 +1101,7 @@ static struct entry *missing_group(const struct mirror *m, const char *text)
 	return NULL;
 }
 
-/* Returns the next call while members or groups are queued before the nodes. Every other call goes to awaited entries, unless
+/* Returns the next call while members or groups are queued before the nodes. Every second call goes to awaited entries, unless
  * members are queued, or a group that an awaited node needs. Such a group moves to the front. */
 static json *call_before_nodes(struct mirror *m)
 {
@@ -1212,8 +1212,8 @@ void mirror_done(struct mirror *m, bool applied)
 
 /* ---- views ---- */
 
-/* These functions compute an entry's view. They also build a load: the whole database, which confluent gets in one message when
- * it joins the bridge. */
+/* These functions compute an entry's view. They also build a load: the message that replaces confluent's database when it joins
+ * the bridge. Calls add what a load leaves out. */
 
 /* Confluent refuses a whole load for one attribute that it does not know, and can be asked for its attributes only after the
  * load. So a load has only those of 3.9, the oldest version that can follow. The newer ones listed here are sent by calls, if
@@ -1252,8 +1252,8 @@ char *mirror_stored_name(const struct mirror *m, const char *attribute)
 		"custom.%s%s", text_starts(attribute, "secret.") ? "nodesecret." : "", attribute);
 }
 
-/* Reverses mirror_stored_name(): adds the attribute to the node under confluent's name for it. Returns false if that is the
- * stored name. */
+/* Reverses mirror_stored_name(): adds the attribute to the node under confluent's name for it. Returns false, and adds nothing,
+ * if both names are the same. */
 static bool view_add_original(const struct mirror *m, json *node, const json *item)
 {
 	const char *name = text_after(json_name(item), "custom.nodesecret.");
@@ -1273,9 +1273,9 @@ static bool view_add_original(const struct mirror *m, json *node, const json *it
 	return true;
 }
 
-/* True if a member whose data may be old can go on answering this node, because it has a key and can't lose it to a 401. If the
- * node is armed later, it boots again, and does not find this member, which answers no search. A node that is always armed may
- * get a 401 for a newer key, but then fetches another; a 500 would end its installer. */
+/* True if a member whose data may be old can go on answering this node: it has a key, and a 401 can't strand it. If the node is
+ * armed later, it boots again, and does not find this member, which answers no search. A node that is always armed may get a
+ * 401 for a newer key, but then fetches another; a 500 would end its installer. */
 static bool node_keeps_its_key(const json *node)
 {
 	if (!json_get(node, APIKEY_HASH) || node_has(node, APIKEY_TOKEN))
@@ -1318,7 +1318,8 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 
 	if (!node)
 		return NULL;
-	/* Until the pinned certificate follows, confluent must not accept another one in its place. */
+	/* A load lacks pubkeys.tls, the BMC's pinned certificate. Until a call has sent it, confluent must not accept another
+	 * one. */
 	if (loading && node_has(node, "pubkeys.tls"))
 		json_set_str(view_replace(node, "pubkeys.addpolicy"), "value", "manual");
 	for (const json *at = json_first(node), *next; at; at = next) {
@@ -1327,12 +1328,13 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 			(!loading && view_add_original(m, node, at)))
 			json_remove(node, json_name(at));
 	}
-	/* A following confluent fails every request that involves a node without a manager, such as the PDU of one of its
-	 * nodes. So it is told that this member manages such a node. */
+	/* A following confluent fails every request that involves a node without a manager. So this member borrows an unmanaged
+	 * node that one of its nodes refers to, such as a PDU, and the nodes of mirror_borrow(): confluent is told that this
+	 * member manages them. */
 	if (borrowed || (unmanaged && loading))
 		json_set_str(view_replace(node, DB_MANAGER), "value", borrowed ? m->member : "");
-	/* A console is closed by a method that does not exist. In a load it is the empty one, because confluent would log a
-	 * stack trace for each MIRROR_CLOSED. */
+	/* A console is closed by a method that does not exist. A borrowed node gets the empty method instead. So does a load,
+	 * because confluent would log a stack trace for each MIRROR_CLOSED. */
 	if (mirror_has_console(node) && (!console || borrowed))
 		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
 			e->own && !loading ? MIRROR_CLOSED : "");
