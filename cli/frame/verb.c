@@ -37,7 +37,7 @@ static const struct {
 	{"list", "'collective status' lists the members, and 'nodelist' the nodes"},
 	{"logs", "'journalctl -u collectived' prints the log"},
 	{"members", "'collective status' lists the members"},
-	{"remove", "'collective delete' removes a member, and 'noderemove' a node"},
+	{"remove", "'collective delete' removes an offline member, and 'noderemove' a node"},
 	{"version", "'collective --version' prints the version"},
 };
 

@@ -235,7 +235,7 @@ static const struct {
 	{"collective members", CLI_USAGE, "", "'collective status' lists the members\n"},
 	{"collective list", CLI_USAGE, "", "'collective status' lists the members, and 'nodelist'"},
 	{"collective add mgt4", CLI_USAGE, "", "'collective invite' adds a member"},
-	{"collective help remove", CLI_USAGE, "", "'collective delete' removes a member"},
+	{"collective help remove", CLI_USAGE, "", "'collective delete' removes an offline member"},
 	{"collective version", CLI_USAGE, "", "'collective --version' prints"},
 	{"collective logs", CLI_USAGE, "", "'journalctl -u collectived' prints"},
 	{"collective log", CLI_USAGE, "", "to read the log: journalctl -u collectived\n"},
