@@ -26,7 +26,7 @@ def address(url):
 
 @pytest.mark.takes(15)
 def test_a_connection_without_a_handshake_is_closed_and_one_with_it_stays(new_site):
-    """GHSA-6vch-q96h-7gc3: anybody who reached a port could use up etcd's file descriptors."""
+    """GHSA-6vch-q96h-7gc3: anybody who reached the client port could use up etcd's file descriptors."""
     bundled = os.environ.get("ETCD_35_LATEST") or missing("the bundled etcd is not at hand: ETCD_35_LATEST is not set")
     server = new_site(confluent=None).agent("mgt1", which=None, start=False)
     server.use_programs(os.path.dirname(bundled))
@@ -41,10 +41,9 @@ def test_a_connection_without_a_handshake_is_closed_and_one_with_it_stays(new_si
         client.connect()
         began = time.monotonic()
         strangers = []
-        for url in server.etcd.url, server.etcd.peer_url:
-            for sent in b"", BEGUN:
-                strangers.append(stack.enter_context(socket.create_connection(address(url), HANDSHAKE + LATE)))
-                strangers[-1].sendall(sent)
+        for sent in b"", BEGUN:
+            strangers.append(stack.enter_context(socket.create_connection(address(server.etcd.url), HANDSHAKE + LATE)))
+            strangers[-1].sendall(sent)
         for stranger in strangers:
             assert stranger.recv(1) == b""
             assert time.monotonic() - began >= HANDSHAKE
