@@ -26,7 +26,7 @@ def measure_cuts(lengths: list[int]) -> None:
         members = site.grown()
         members[0].run("nodedefine n1")
         for seconds in lengths:
-            site.settled(members)
+            site.settled(members, TIMEOUT)
             site.wire.isolate(*(member.host for member in members))
             time.sleep(seconds)
             site.wire.heal()

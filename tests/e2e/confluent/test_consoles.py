@@ -215,7 +215,8 @@ def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following
     show_output(screens, manager)
     manager.agent.stop()
     try:
-        manager.has_consoles()
+        # The default grace of 60 s must not apply.
+        manager.has_consoles(deadline=40)
         # Before 3.12, a web console shows none of confluent's own messages.
         if not is_older_than(3, 12):
             wait_until(lambda: screens[-1].shows("this console is suspended"), "the explanation")

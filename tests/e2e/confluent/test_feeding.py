@@ -9,7 +9,8 @@ from harness.member.agent import AGENT
 from harness.member.guard import Group, Guard
 from harness.standins.standin import StandIn
 
-CLOSING = 15  # seconds in which a member without quorum ends the consoles of a fed program
+# Seconds in which a change has to reach the program. The agent's listing of all nodes, each minute, must not be needed.
+PROMPTLY = 15
 
 
 @pytest.fixture
@@ -40,7 +41,7 @@ def servers(world):
         group.remove()
 
 
-def has(world, title, names):
+def has(world, title, names, deadline=PROMPTLY):
     """Waits until the program behind that member has these nodes, complete; their attributes. Starts the program after
     a planned end, as systemd does."""
     program = world.hardware[title]
@@ -53,7 +54,7 @@ def has(world, title, names):
         assert sorted(known) == sorted(names), known
         assert all("location.rack" in about for about in known.values()), known
         return known
-    return wait_until(complete, f"the program of {title} to have {names}")
+    return wait_until(complete, f"the program of {title} to have {names}", deadline=deadline)
 
 
 def with_consoles(known):
@@ -94,7 +95,7 @@ def test_a_failover_feeds_only_the_difference(servers, world):
     # The guard kills a program whose agent no longer renews the lease.
     world.hardware["mgt2"].process.expect_exit()
     servers[1].kill()
-    has(world, "mgt1", ["n1", "n2", "n3", "n4"])
+    has(world, "mgt1", ["n1", "n2", "n3", "n4"], PROMPTLY + servers[1].ttl)
     changed = [path for operation, path in world.hardware["mgt1"].asked()[before:] if operation == "create"]
     assert {name for path in changed for name in path.split()[-1].split(",")} == {"n3", "n4"}
 
@@ -122,9 +123,9 @@ def test_without_quorum_power_stays_and_consoles_end(servers, world):
     servers[0].loses_quorum()
     # by the agent or by the guard, whoever is first
     wait_until(lambda: not program.process.running or "shutdown /" in program.process.text,
-               "all consoles to end", deadline=CLOSING)
+               "all consoles to end", deadline=PROMPTLY)
     wait_until(lambda: not with_consoles(has(world, "mgt1", ["n1", "n2"])),
-               "the nodes without consoles", deadline=CLOSING)
+               "the nodes without consoles", deadline=PROMPTLY)
     with servers[0].session() as session:
         session.send({"operation": "retrieve", "path": "/nodes/n1/power/state"})
         assert session.receive() == {"state": {"value": "on"}}

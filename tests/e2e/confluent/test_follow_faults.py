@@ -49,7 +49,8 @@ def test_a_member_without_quorum_offers_nothing_and_keeps_power(following):
     node = Installer("q1", first.state()["uuid"])
     second.agent.network("blackhole")
     next_holders([first, third], "n2")
-    second.has_consoles()
+    # The default grace of 60 s must not apply.
+    second.has_consoles(deadline=40)
     assert not node.step("offer", second) and not node.step("search", second)
     assert not node.step("key", second, NO_WAIT)
     carry_out(node, "key", [first])
@@ -111,7 +112,8 @@ def declare_losses(following, request):
 
 def carry_out(node, step, servers):
     """At the first server that takes it."""
-    wait_until(lambda: any(node.step(step, server) for server in servers), f"{step} of {node.name}")
+    # What hangs has to be killed after HANG, and not only after hardware.delay.
+    wait_until(lambda: any(node.step(step, server) for server in servers), f"{step} of {node.name}", deadline=HANG + 40)
 
 
 @pytest.mark.takes(20)

@@ -79,7 +79,8 @@ def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
     server = site.servers[1]
     began = boottime()
     with shipped.cut(site, server):
-        server.has_consoles()
+        # The default grace of 60 s must not apply.
+        server.has_consoles(deadline=40)
         assert boottime() - began > GRACE
         reaches(server, "closed")
         wait_until(lambda: server.guard.deadline() == 0, "the guard to be disarmed")
@@ -92,7 +93,8 @@ def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_ha
     server = site.servers[1]
     with shipped.stalled("agent", server):
         assert server.guard.deadline() > boottime()
-        server.has_consoles()
+        # The default grace of 60 s must not apply.
+        server.has_consoles(deadline=40)
         wait_until(lambda: server.guard.deadline() == 0, "the guard to be disarmed")
 
 

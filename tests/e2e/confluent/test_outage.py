@@ -5,14 +5,13 @@ import time
 
 import pytest
 
-from harness import EVENTUALLY
 from harness.base.wait import holds_for, wait_until
 from harness.member.agent import AGENT
 from harness.member.guard import Group, Guard, boottime
 from harness.member.wire import Closed
 from harness.standins.standin import StandIn
 
-DELAY = 5
+DELAY = 5  # hardware.delay; the deadlines below show that its default of 120 s does not apply
 
 
 class Server:
@@ -82,7 +81,7 @@ def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(serve
     one, two = servers
     began = time.monotonic()
     two.stop_program()
-    with one.agent.session(timeout=EVENTUALLY) as session:
+    with one.agent.session(timeout=30) as session:
         start_console(session, "n1")
         assert session.receive() == {"started": 1}
     assert time.monotonic() - began >= DELAY and one.manager("n1") == "mgt1"
@@ -110,7 +109,7 @@ def test_the_nodes_of_a_stopped_program_move_and_the_outage_ends_by_itself(serve
 @pytest.mark.takes(35)
 def test_a_program_that_hangs_is_ended_before_its_nodes_move(servers):
     one, two = servers
-    with one.agent.session(timeout=EVENTUALLY) as session:
+    with one.agent.session(timeout=40) as session:
         start_console(session, "n1")
         assert session.receive() == {"started": 1}
         two.program.process.expected_exit = True
@@ -118,7 +117,7 @@ def test_a_program_that_hangs_is_ended_before_its_nodes_move(servers):
         with pytest.raises(Closed):
             while True:
                 session.receive()
-    wait_until(lambda: one.manager("n1") == "mgt1", "the node to move")
+    wait_until(lambda: one.manager("n1") == "mgt1", "the node to move", deadline=30)
     assert not two.program.process.running
     assert "the guard will kill the hardware program" in two.agent.text
     two.guard.process.wait_for_line("because the agent found it out of service")
@@ -131,7 +130,7 @@ def test_nothing_moves_until_the_program_of_a_candidate_works(servers):
     two.stop_program()
     one.stop_program()
     wait_until(lambda: any(text.startswith("2 nodes stay") for text in one.attention("stranded")),
-               "the nodes to be stranded")
+               "the nodes to be stranded", deadline=20)
     assert one.agent.collective("pause").rc == 0
     one.start_program()
     wait_until(lambda: len(one.attention("outage")) == 1, "the outage of mgt1 to end")
@@ -152,7 +151,7 @@ def test_members_without_a_program_get_no_nodes_from_an_outage(world, servers):
     one.agent.run("nodeattrib n1 collective.managercandidates=mgt1,mgt2,mgt3,mgt4")
     one.agent.run("nodeattrib n2 collective.managercandidates=mgt2,mgt3")
     two.stop_program()
-    wait_until(lambda: one.manager("n1") != "mgt2", "the node to move")
+    wait_until(lambda: one.manager("n1") != "mgt2", "the node to move", deadline=20)
     assert (one.manager("n1"), one.manager("n2")) == ("mgt1", "mgt2")
     assert len(one.attention("outage")) == 1
     two.start_program()
@@ -172,7 +171,7 @@ def test_a_member_whose_confluent_does_not_follow_any_more_gives_up_its_nodes(ne
     two.has_consoles("n2")
     two.process("confluent").expected_exit = True
     two.process(lost).kill()
-    one.has_consoles("n1", "n2")
+    one.has_consoles("n1", "n2", deadline=90)
     assert two.process("confluent").dead
     assert "mgt2 can't drive hardware: " in one.agent.collective("history").out
 

@@ -21,7 +21,7 @@ class FourServers(Room):
 
 
 def assert_each_member_drives_a_node(reader):
-    assert sorted(re.findall(r"(?m)^(mgt\d): n\d \(1 node\)$", reader.type("collective nodes"))) == list(FourServers.NAMES)
+    assert [reader.type(f"collective nodes {name}").count("\n") for name in FourServers.NAMES] == [1, 1, 1, 1]
     assert len(re.findall(r"(?m)^n\d: o(n|ff)$", reader.type("[root@mgt4]# nodepower compute"))) == 4
 
 

@@ -136,7 +136,7 @@ class Site:
         self.hosting.wait_grown(self, size)
         return members
 
-    def settled(self, members):
+    def settled(self, members, deadline=EVENTUALLY):
         """All of them agree that all of them are active, and on the leader, who is returned."""
         def agreed():
             names = sorted(m.raw_show()["name"] for m in members)
@@ -149,7 +149,7 @@ class Site:
                     raise AssertionError(f"{member.title} says {facts}")
                 leaders.add(facts["leader"])
             return len(leaders) == 1 and next(m for m in members if m.raw_show()["name"] in leaders)
-        return wait_until(agreed, f"{[m.title for m in members]} to agree that all are active")
+        return wait_until(agreed, f"{[m.title for m in members]} to agree that all are active", deadline=deadline)
 
     def acting_leaders(self, members):
         """Titles of those who say of themselves that they lead, with quorum."""

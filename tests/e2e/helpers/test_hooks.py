@@ -277,7 +277,8 @@ def test_f46_a_hook_that_misbehaves_does_no_harm(world, bad):
     began = time.monotonic()
     wait_until(lambda: os.path.exists(f"{hooks.out}/.pid"), "the hook to run")
     world_leader.run("nodedefine", "n1-n20", "collective.manager=mgt1")
-    hooks.wait("manager-gained")
+    # The default hooks.timeout of 30 s must not apply.
+    hooks.wait("manager-gained", deadline=20)
     took = time.monotonic() - began
     if bad != "fails":
         assert took >= 2.5, "the next event waits for the one before it"
@@ -286,7 +287,7 @@ def test_f46_a_hook_that_misbehaves_does_no_harm(world, bad):
         world_leader.process.wait_for_line("it does not work")
     with open(f"{hooks.out}/.pid", encoding="ascii") as f:
         group = int(f.read())
-    # They must not live on until the hook would have ended by itself.
+    # They have to end with the hook, and not at some later timeout.
     wait_until(lambda: not _group_lives(group), "all processes of the hook to be gone", deadline=5)
     assert world.leader_key().create_revision == created, "the leader led all the time"
     assert world.etcd.get(world.key("active/mgt1")).lease == lease, "and kept its lease"

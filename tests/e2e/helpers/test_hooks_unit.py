@@ -154,9 +154,10 @@ def test_a_hook_ends_with_its_deadline_and_with_its_agent(member, how):
     elif how == "kill":
         agent.kill()
     else:
-        wait_until(lambda: last_run(agent, "leader"), "the hook to be ended")
+        # The default hooks.timeout of 30 s must not apply.
+        wait_until(lambda: last_run(agent, "leader"), "the hook to be ended", deadline=15)
         agent.process.wait_for_line("timed out after 2.0s and was stopped")
-    # They must not live on until the hook would have ended by itself.
+    # They have to end with the hook, and not at some later timeout.
     wait_until(lambda: not any(lives(pid) for pid in read(pids).split()),
                "the hook and what it has started to be gone", deadline=10)
 

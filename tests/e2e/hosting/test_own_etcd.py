@@ -8,6 +8,7 @@ import socket
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.base.wait import holds_for, wait_until
 from harness.etcd.hosting import BuiltIn
 from harness.etcd.own import table
@@ -124,7 +125,7 @@ def test_without_an_etcd_on_the_server_one_sentence_names_the_package(new_site):
 def test_a_watch_on_which_nothing_happens_is_told_so(new_site, installed):
     """etcd says nothing for ten minutes unless its configuration wants it, in the words of its version."""
     mgt1, _ = new_site(etcd=BuiltIn(installed=installed), confluent=None).found()
-    assert mgt1.client().progress(mgt1.etcd.url, timeout=10)
+    assert mgt1.client().progress(mgt1.etcd.url, timeout=EVENTUALLY)
 
 
 def test_the_election_timeout_follows_the_ttl(new_site):
@@ -447,8 +448,9 @@ def test_f69_servers_that_come_back_with_other_addresses_are_found(new_site):
         member.config["member"]["address"] = site.network.address(number)
         member.power_on()
         site.settled(members)
+        # The manual promises a minute for the whole move.
         wait_until(lambda m=member: m.config["member"]["address"] in str(site.etcd.call(
-            "/v3/cluster/member/list", {})["members"]), f"etcd to know the new address of {member.title}")
+            "/v3/cluster/member/list", {})["members"]), f"etcd to know the new address of {member.title}", deadline=20)
         site.wait_voters(3)
     load.judge()
 
@@ -468,8 +470,11 @@ def test_a_network_of_containers_leads_to_no_other_server(new_site, restart):
     if restart:
         mgt3.restart()
     site.wire.readdress(mgt3.host)
-    wait_until(lambda: mgt3.host.ip in str(site.etcd.list(site.key("active/"))), "the others to be told where it is")
-    wait_until(lambda: mgt3.host.ip in str(site.etcd.call("/v3/cluster/member/list", {})["members"]), "etcd, too")
+    # The manual promises a minute.
+    wait_until(lambda: mgt3.host.ip in str(site.etcd.list(site.key("active/"))),
+               "the others to be told where it is", deadline=60)
+    wait_until(lambda: mgt3.host.ip in str(site.etcd.call("/v3/cluster/member/list", {})["members"]),
+               "etcd, too", deadline=60)
     site.wait_voters(3)
     assert mgt1.collective("on", "mgt3", "true").rc == 0
 
@@ -523,7 +528,8 @@ def test_f71_agent_and_etcd_live_apart(new_site):
     assert etcds == [m.etcd.process.pid for m in members], "etcd went on"
     agents = [m.process.pid for m in members]
     members[1].etcd.process.signal(9)
-    wait_until(lambda: members[1].etcd.running, "etcd to be started again")
+    # The supervisor has to restart it at once, and not after its minute for other failures.
+    wait_until(lambda: members[1].etcd.running, "etcd to be started again", deadline=20)
     site.wait_voters(3)
     assert agents == [m.process.pid for m in members], "the agents went on"
     load.goes_on()

@@ -52,8 +52,9 @@ def kept_twice(site):
 def follow(site, survivor, others):
     """Waits until all of them are members of the survivor's new etcd. One that returns may see its own former etcd for a
     moment."""
+    # The manual promises a minute.
     wait_until(lambda: all(m.etcd.cluster_id == survivor.etcd.cluster_id for m in others),
-               f"the others to follow {survivor.title}", every=0.1)
+               f"the others to follow {survivor.title}", every=0.1, deadline=60)
     site.settled([survivor, *others])
 
 

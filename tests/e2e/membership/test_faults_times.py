@@ -49,7 +49,7 @@ class Times:
         self.gone = min(t for t, _ in self._lines(f"registry: {self.victim.title} is offline"))
         self.begun = min(t for t, _ in self._lines("failover: .* to be moved"))
         self.done = max(t for t, _ in self._lines(self.told))
-        self.nodes.left_by(self.victim)
+        self.nodes.left_by(self.victim, deadline=20)
         return self
 
     def within(self, bar):
@@ -131,7 +131,7 @@ def test_f16_a_leader_that_hears_nothing_lets_go_before_etcd_does(new_site, flee
              if revision > r and kind == "DELETE" and one.key == k), None), "its lease to end")
         quiet, _ = leader.process.wait_for_line("leader: leader -> suspended", since=line)
         gaps.append(ended - quiet)
-        nodes.left_by(leader)
+        nodes.left_by(leader, deadline=10)
         site.wire.heal()
     record_property("gaps", gaps)
     site.seen(f"{fault}: it let go {', '.join(f'{g:.2f}' for g in gaps)} s before etcd did")

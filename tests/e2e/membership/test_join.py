@@ -216,7 +216,7 @@ def test_a_server_that_never_answers_is_given_up_on(world):
     with socket.create_server(("127.0.0.1", 0)) as mute:
         port = mute.getsockname()[1]
         began = time.monotonic()
-        page = joiner.collective("join", f"127.0.0.1:{port}", "-i", token, timeout=60)
+        page = joiner.collective("join", f"127.0.0.1:{port}", "-i", token)
         assert page.rc == 1 and page.err, page
         assert time.monotonic() - began < 45
 

@@ -67,7 +67,7 @@ def test_the_leader_hands_everything_over_and_no_write_fails(new_site):
     leader = wait_until(lambda: next((m for m in members if leads_etcd(m)), None), "etcd to have a leader")
     if leader is not mgt1:
         leader.client().call_at(leader.etcd.url, "/v3/maintenance/transfer-leadership",
-                                {"targetID": mgt1.etcd.status()["header"]["member_id"]}, 10)
+                                {"targetID": mgt1.etcd.status()["header"]["member_id"]}, EVENTUALLY)
 
     load = Load(site, [mgt2, mgt3])
     load.goes_on(more=1)

@@ -25,7 +25,7 @@ def test_a_leader_that_is_told_to_end_hands_over_within_a_second(world3, record_
     wait_until(lambda: new_leader(world3, leader.title), "a new leader", every=0.01)
     took = time.monotonic() - began
     record_property("handover", took)
-    assert leader.process.wait() == 0
+    assert leader.process.ended() == 0
     assert took < 1, took
 
 

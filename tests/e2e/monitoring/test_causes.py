@@ -11,7 +11,7 @@ from harness import EVENTUALLY
 from harness.base.wait import wait_until
 from harness.member.clock import Clock
 from harness.member.edits import content, moved, option
-from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.member.findings import PROMPTLY, findings, wait_finding, wait_no_finding
 from harness.member.hurried import DAY, Hurried
 
 
@@ -51,7 +51,8 @@ def test_what_the_next_start_needs(new_site, tmp_path):
                 (option(mgt2, "etcd", "peer_port", taken.getsockname()[1]), "config_invalid", "etcd.peer_port"),
                 (moved(os.path.join(mgt2.home, "bin")), "etcd_server", "is missing or not executable")):
             with fault:
-                wait_until(lambda i=wanted, w=words: w in wait_finding(mgt1, i, "mgt2")["text"], words)
+                wait_until(lambda i=wanted, w=words: w in wait_finding(mgt1, i, "mgt2")["text"],
+                           words, deadline=PROMPTLY)
                 assert "no_restart" in against_stop("mgt2")
                 assert "no_restart" not in against_stop("mgt2", force=True) + against_stop("mgt1")
     if os.getuid() == 0:

@@ -11,6 +11,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.base.required import missing
 from harness.base.wait import wait_until
 from harness.confluent.real import CONFLUENT
@@ -243,7 +244,8 @@ def test_services_are_asked_what_a_node_asks(dep):
     expect_finding("tftp", report, "mgt2", "ipxe.efi")
     expect_finding("web_certificate", report, "mgt3", three.agent.host.ip)
     assert len(report["findings"]) == 5
-    assert wait_finding(two.agent, "web_server", "mgt1")["text"].endswith("nothing is listening on port 443")
+    finding = wait_finding(two.agent, "web_server", "mgt1", deadline=EVENTUALLY)
+    assert finding["text"].endswith("nothing is listening on port 443")
 
 
 @pytest.mark.stand_in

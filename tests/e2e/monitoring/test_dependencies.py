@@ -97,7 +97,8 @@ def test_clocks_and_certificates(two):
     os.rename(certificate, certificate + ".away")
     os.mkdir(certificate)
     clock.set_wall(350 * DAY)
-    wait_until(lambda: "can't be renewed" in wait_finding(mgt1, "certificate", "mgt2")["text"], "the error")
+    wait_until(lambda: "can't be renewed" in wait_finding(mgt1, "certificate", "mgt2")["text"],
+               "the error", deadline=PROMPTLY)
     clock.set_wall(21 * 365 * DAY)
     assert "expired on" in wait_finding(mgt1, "authority", "mgt2")["text"]
     os.rmdir(certificate)
@@ -184,7 +185,7 @@ def test_confluent_is_installed_and_then_works(world, small_disk, tmp_path):
     os.makedirs(f"{opt}/confluent/bin/confluent")
     assert wait_finding(mgt1, "confluent_unused")["level"] == "notice"
     member.run("nodedefine n1 collective.manager=mgt1 secret.hardwaremanagementpassword=calvin")
-    wait_until(lambda: wait_finding(mgt1, "confluent_unused")["level"] == "warning", "a warning")
+    wait_until(lambda: wait_finding(mgt1, "confluent_unused")["level"] == "warning", "a warning", deadline=PROMPTLY)
     program = StandIn(hardware["socket"])
     group.add(program.process)
     guard = Guard(member.program, member.config_file, hardware["guard"])
@@ -228,9 +229,11 @@ def test_the_certificates_for_an_external_etcd_expire(new_site, tmp_path):
     wait_finding(mgt1, "etcd_certificate", "mgt2")
     # The certificate of etcd's server expires on the same day.
     wait_until(lambda: any("(etcd.certificate) expires on" in row["text"]
-                           for row in findings(mgt1, "etcd_certificate", "mgt2")), "the member's certificate")
+                           for row in findings(mgt1, "etcd_certificate", "mgt2")),
+               "the member's certificate", deadline=PROMPTLY)
     clock.set_wall(31 * DAY)
-    wait_until(lambda: any("(etcd.ca) expired on" in row["text"] for row in findings(mgt1)), "the authority")
+    wait_until(lambda: any("(etcd.ca) expired on" in row["text"] for row in findings(mgt1)),
+               "the authority", deadline=PROMPTLY)
     clock.set_wall(0)
     wait_no_finding(mgt1)
 
@@ -308,4 +311,4 @@ def test_faults_around_the_built_in_etcd_in_real_time(new_site):
     assert "on mgt2: " in remedy and "13001" in remedy
     nft(mgt2, "insert rule inet filter input tcp dport { 13001, 13002, 13003 } accept")
     os.remove(folder)
-    wait_no_finding(mgt3, deadline=45)
+    wait_no_finding(mgt3, deadline=EVENTUALLY)

@@ -160,7 +160,8 @@ def test_a_wrong_password_is_reported_across_restarts_until_it_is_corrected(new_
         end()
         mgt2.agent.start()
         site.serving()
-        wait_finding(mgt2.agent, "nodes_failing", "mgt2", 10)
+        # The agent has to remember it, and must not need another failed request.
+        wait_finding(mgt2.agent, "nodes_failing", "mgt2", deadline=10)
     holds_for(lambda: findings(mgt2.agent, "nodes_failing", "mgt2"), 40, "the finding stays")
     assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
     site.run(f"nodeattrib n2,n5 secret.hardwaremanagementpassword={BMC_PASSWORD}")

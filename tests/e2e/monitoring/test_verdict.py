@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from harness.base.wait import wait_until
-from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.member.findings import PROMPTLY, findings, wait_finding, wait_no_finding
 from harness.releases.released import use_released
 
 
@@ -19,7 +19,7 @@ def wait_check(member, status, line):
         answer = member.collective("show", "--check")
         assert answer.rc == status and re.fullmatch(f"COLLECTIVE {line}\n", answer.out), answer
         return True
-    wait_until(printed, f"{member.title} to print {line}", every=0.1)
+    wait_until(printed, f"{member.title} to print {line}", every=0.1, deadline=PROMPTLY)
 
 
 def silence(member, ids):
@@ -111,7 +111,7 @@ def test_a_member_answers_for_the_others(pair):
     mgt2.cont()
     wait_finding(mgt1, "cache", about="mgt2")
     os.unlink(saved)
-    wait_until(lambda: not world.etcd.get(key), "the key to go with the finding")
+    wait_until(lambda: not world.etcd.get(key), "the key to go with the finding", deadline=PROMPTLY)
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -147,7 +147,8 @@ def test_three_servers_lose_one_and_then_another(new_site):
         wait_finding(mgt2, "cache", about="mgt1")
     mgt1.power_off()
     os.unlink(saved.name)
-    wait_until(lambda: "start mgt1 or mgt3, or fix the network" in wait_finding(mgt2, "quorum")["text"], "names")
+    wait_until(lambda: "start mgt1 or mgt3, or fix the network" in wait_finding(mgt2, "quorum")["text"],
+               "names", deadline=PROMPTLY)
     assert "Start" not in wait_finding(mgt2, "quorum")["remedy"]
     assert [row["state"] for row in rows(mgt2).values()] == ["unknown", "active", "offline"]
     assert wait_finding(mgt2, "cache")["text"].endswith("(as last known)")

@@ -169,7 +169,7 @@ def test_a_leader_can_resign_when_etcd_has_no_space_for_its_entry(new_site):
     mgt1.process.expected_exit = True
     mgt1.process.signal(15)
     wait_until(lambda: not world.leader_key(), "the leader key to be gone before the lease", deadline=30, every=0.01)
-    assert mgt1.process.wait() == 0
+    assert mgt1.process.ended() == 0
     assert len(world.etcd.list(world.key("history/"))) == before
 
 

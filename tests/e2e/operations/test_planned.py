@@ -173,11 +173,12 @@ def test_a_drained_member_is_the_last_resort(world):
     assert mgt1.collective("drain", "mgt3").rc == 0
     wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, "mgt3 to be empty")
     mgt2.kill()
-    wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, "the last resort to be used")
+    # Neither move may wait for failover.hold_down.
+    wait_until(lambda: world.managers() == {"n1": "mgt3", "n2": "mgt3"}, "the last resort to be used", deadline=20)
     wait_until(lambda: "2 nodes stay with a member that is being drained: no other candidate is active; for example, "
                "node n1 (collective.manager=mgt3; " in mgt1.collective("show").err, "that to be told")
     mgt2.start()
-    wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, "them to leave it again")
+    wait_until(lambda: world.managers() == {"n1": "mgt2", "n2": "mgt2"}, "them to leave it again", deadline=20)
     world.settled([mgt1, mgt2, mgt3])
 
 
@@ -243,7 +244,7 @@ def test_a_pause_ends_the_waiting_at_once_and_is_named(trio):
         waiting = others[0].spawn("drain", "mgt2")
         wait_until(lambda: drain_order(trio), "the order to be there")
         trio.ok("pause", "--reason", "look first", member=others[1])
-        _, err = waiting.communicate(timeout=EVENTUALLY)
+        _, err = waiting.communicate(timeout=10)  # at once: it gives up by itself after 30 s
     finally:
         leader.cont()
     assert waiting.returncode == 1

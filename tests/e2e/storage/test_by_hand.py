@@ -25,7 +25,8 @@ def test_a_leader_key_put_by_hand_under_anothers_lease_is_removed(world):
 def test_a_followers_active_key_deleted_by_hand_comes_back(world):
     members = world.collective(2)
     world.etcd.delete(world.key("active/mgt2"))
-    wait_until(lambda: world.etcd.get(world.key("active/mgt2")), "the key to be back")
+    # The member has to write it again at once, and not with its next lease.
+    wait_until(lambda: world.etcd.get(world.key("active/mgt2")), "the key to be back", deadline=10)
     world.settled(members)
 
 

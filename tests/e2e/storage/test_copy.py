@@ -371,7 +371,8 @@ def test_a_raised_revision_is_noticed_by_an_agent_that_runs(world):
     for member in members:
         member.cont()
     for member in members:
-        wait_until(lambda m=member: m.raw_show()["state"] == "held", f"{member.title} to hold")
+        # The manual promises about ten seconds.
+        wait_until(lambda m=member: m.raw_show()["state"] == "held", f"{member.title} to hold", deadline=30)
         assert database(member)["keys"] == 40, "what was known stays readable"
 
 

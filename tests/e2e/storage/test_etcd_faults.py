@@ -100,7 +100,8 @@ def test_an_etcd_that_was_replaced_is_never_silently_followed(world):
     members = world.collective(2)
     world.cluster.members[0].replace()
     for member in members:
-        wait_until(lambda m=member: not m.raw_show()["quorum"], "quorum to be gone")
+        # The manual promises about ten seconds.
+        wait_until(lambda m=member: not m.raw_show()["quorum"], "quorum to be gone", deadline=15)
         wait_until(lambda m=member: "cluster" in m.text and "id" in m.text,
                    f"{member.title} to report the other cluster")
     holds_for(lambda: world.etcd.list("/confluent/") == [], 6, "nothing is written there")

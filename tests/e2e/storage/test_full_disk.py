@@ -209,7 +209,8 @@ def test_f91_a_single_server_with_a_full_disk_says_why_nothing_can_be_changed(et
     wait_until(refused, "the same after a restart of the server")
 
     disk.empty()
-    wait_until(lambda: define() == "", "changes to be possible again")
+    # The supervisor has to restart etcd at once, and not after its minute for other failures.
+    wait_until(lambda: define() == "", "changes to be possible again", deadline=40)
     assert set(kept) <= set(mgt1.run("nodelist").split())
 
 

@@ -11,6 +11,8 @@ import time
 
 from .. import EVENTUALLY
 
+ENDING = 10  # seconds in which a program has to end after SIGTERM
+
 # With a preexec_fn in its place, Python would copy the whole worker's page tables for each process.
 DIE_WITH_PARENT = [shutil.which("setpriv"), "--pdeathsig", "KILL", "--"]
 PF_EXITING = 4
@@ -157,7 +159,7 @@ class Process:
         self.stopped = False
         return self.wait()
 
-    def term(self, deadline=10):
+    def term(self, deadline=ENDING):
         """SIGTERM; the exit status. A process that does not end in time is killed and an error."""
         self.expect_exit()
         if self.stopped:
@@ -165,7 +167,7 @@ class Process:
         self.signal(signal.SIGTERM)
         return self.ended(deadline)
 
-    def ended(self, deadline):
+    def ended(self, deadline=ENDING):
         """The exit status of a process that was told to end."""
         try:
             return self.wait(deadline)

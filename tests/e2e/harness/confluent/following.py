@@ -190,13 +190,13 @@ class Server:
         """Waits for that."""
         wait_until(lambda: self.value(node, attribute) == value, f"{self} to have {node} {attribute}={value}")
 
-    def has_consoles(self, *nodes):
+    def has_consoles(self, *nodes, deadline=EVENTUALLY):
         """Waits until these are open, and no others."""
         def exactly():
             consoles = self.state()["consoles"]
             assert consoles == sorted(nodes), consoles
             return True
-        wait_until(exactly, f"{self} to have the consoles {nodes}")
+        wait_until(exactly, f"{self} to have the consoles {nodes}", deadline=deadline)
 
     def wait_idle(self):
         """The real confluent stores a change first. It then starts or ends a console handler for each node, which

@@ -20,6 +20,7 @@ import random
 import threading
 import time
 
+from .. import EVENTUALLY
 from ..base.wait import Timeout, wait_until
 from ..faults import shipped
 from ..member.agent import AGENT
@@ -114,7 +115,8 @@ class Racks:
             try:
                 yield
                 self.finishing.set()
-                shipped.wait(self.site, lambda: all(lane.done() for lane in lanes), "all nodes to finish")
+                shipped.wait(self.site, lambda: all(lane.done() for lane in lanes), "all nodes to finish",
+                             deadline=2 * EVENTUALLY)
             finally:
                 self.finishing.set()
                 self.aborted.set()

@@ -17,6 +17,7 @@ OPS = 120  # in one of our transactions, which are a user's to the judge
 TICKET = "writes/test/0"
 # Seconds beyond what is promised, for sanitizers and for what runs beside. test_faults_times.py measures what is.
 ROOM = 30
+UNDELAYED = 60  # seconds; a failover that waits for failover.start_delay or hold_down takes longer
 
 
 def title(member):
@@ -186,7 +187,7 @@ class Fleet:
         titles = {title(n) for n in names}
         return sorted(n for n, m in self.managers().items() if m in titles)
 
-    def left_by(self, *names, deadline=EVENTUALLY):
+    def left_by(self, *names, deadline=UNDELAYED):
         """Waits until nobody of these manages a node; the time of the change that did it."""
         self.recorder.wait(lambda: not self.left(*names),
                            f"the nodes of {[title(n) for n in names]} to have other managers", deadline)
@@ -198,7 +199,7 @@ class Fleet:
         """How many nodes these have."""
         return sum(self.recorder.counts[title(n)] for n in names)
 
-    def moves_begun(self, deadline=EVENTUALLY, since=None, leader=None):
+    def moves_begun(self, deadline=UNDELAYED, since=None, leader=None):
         """Waits for the first move after revision `since` (now); the entry of history it came with."""
         since = self.recorder.revision if since is None else since
         prefix = self.prefix + "history/"
@@ -242,7 +243,7 @@ class Fleet:
         self.recorder.close()
 
 
-def etcdctl(world, *args, timeout=15):
+def etcdctl(world, *args, timeout=EVENTUALLY):
     """What an administrator types, at an etcd that runs."""
     member = next(m for m in world.cluster.members if m.running and not m.process.stopped)
     program = os.environ.get("ETCDCTL") or "etcdctl"

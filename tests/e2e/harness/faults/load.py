@@ -13,6 +13,7 @@ import itertools
 import threading
 import time
 
+from .. import EVENTUALLY
 from ..base.process import Died
 from ..base.wait import wait_until
 from ..etcd.etcdclient import b64
@@ -62,7 +63,7 @@ class Writer(threading.Thread):
 
     def close(self):
         self.ended = self.ended or time.monotonic()
-        self.join(30)
+        self.join(EVENTUALLY)
 
 
 class Refused(OSError):

@@ -82,7 +82,8 @@ def killed(name, server):
 @contextlib.contextmanager
 def terminated(name, server):
     """The same with SIGTERM."""
-    status = server.process(name).term(EVENTUALLY)
+    # A bridge first ends confluent's boot offers, which takes up to 10 s.
+    status = server.process(name).term(40)
     # The agents of former releases crash if they are stopped while a write waits for etcd.
     is_known = name == "agent" and server.helper_program != AGENT and status == -signal.SIGSEGV
     assert status == 0 or is_known, f"the {name} of {server} has ended with status {status}"
@@ -122,12 +123,12 @@ def supervise(site, seconds):
     holds_for(lambda: restart_lost(site) or True, seconds, "nothing ends", every=0.1)
 
 
-def wait(site, condition, what):
+def wait(site, condition, what, deadline=EVENTUALLY):
     """As wait_until(), with the same supervision."""
     def supervised():
         restart_lost(site)
         return condition()
-    return wait_until(supervised, what, every=0.2)
+    return wait_until(supervised, what, deadline=deadline, every=0.2)
 
 
 def heal(site):

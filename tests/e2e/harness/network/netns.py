@@ -19,6 +19,8 @@ import struct
 import threading
 import time
 
+from .. import EVENTUALLY
+
 CLONE_NEWNET = 0x40000000
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x0001, 0x1000
 SIOCSIFFLAGS, SIOCSIFADDR, SIOCSIFNETMASK, SIOCSIFMTU = 0x8914, 0x8916, 0x891C, 0x8922
@@ -87,7 +89,7 @@ class Host:
         """function() in the namespace: sockets that it opens belong there for good."""
         answer = queue.Queue()
         self._work.put((function, answer))
-        value, error = answer.get(timeout=15)
+        value, error = answer.get(timeout=EVENTUALLY)
         if error:
             raise error
         return value

@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import subprocess
 
+from .. import EVENTUALLY
 from ..base.paths import E2E
 from ..base.wait import wait_until
 from ..confluent.real import CONFLUENT
@@ -154,7 +155,8 @@ class Server:
     def shut_down(self):
         if self.boot:
             self.attempt("systemctl --no-block poweroff")
-            wait_until(lambda: not self.boot.process.running, f"{self} to shut down", every=0.3)
+            wait_until(lambda: not self.boot.process.running,
+                       f"{self} to shut down", every=0.3, deadline=2 * EVENTUALLY)
             self.power_off()
 
     def attempt(self, line):

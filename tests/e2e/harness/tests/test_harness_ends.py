@@ -22,7 +22,7 @@ from harness.base.process import Service
 
 def crash():
     service = Service("guard", ["true"])
-    service.wait(30)
+    service.wait()
     return service
 
 @pytest.fixture
