@@ -77,6 +77,7 @@ class Plugged(Server):
         number = int(name[3:]) if name.startswith("mgt") else 100 + int(name[1:])
         self.address, self.mac = f"10.1.0.{number}", f"02:00:00:00:00:{number:02x}"
         self.fixed = f"10.2.0.{number}"
+        self.has_power = True
         host = host or room.wire.host(name)
         ip(room.switch, f"link add {name} up master bridge type veth peer name lan address {self.mac} "
            f"netns /proc/{os.getpid()}/fd/{host.namespace}")
@@ -92,6 +93,7 @@ class Plugged(Server):
 
     def power_off(self):
         """The cable goes first, so that the peers of its connections hear nothing."""
+        self.has_power = False
         ip(self.room.switch, f"link delete {self.name}")
         self.kill()
         self.names.close()
@@ -116,7 +118,7 @@ class Deployer(Plugged):
         self.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
 
     def holds(self, address):
-        return f" {address}/" in self.run("ip", "-o", "address")
+        return self.has_power and f" {address}/" in self.run("ip", "-o", "address")
 
 
 class Node(Plugged):
