@@ -2,7 +2,7 @@
 # What users read says "built-in etcd" and "external etcd": the strings of the programs, the documents, and what is
 # installed. "Own etcd" has meant both. The sentences of the agent also avoid the words of $vague, each of which has a
 # usual term: poll or see, timeout, error, report, fix, archived, string, listener, snapshot, cache, voter.
-# Comments, identifiers and stored values are not checked.
+# Comments, identifiers and stored values are not checked, nor etcd's message about "serving from embedded etcd".
 set -u
 cd "${top_srcdir:-.}" || exit 99
 # shellcheck source=tests/lint/lib.sh
@@ -13,7 +13,8 @@ files=$(project_files) || skip "no git here, and no MANIFEST of a release: see a
 # A phrase is also found across the end of a line, and across adjacent string literals.
 findings=$(printf '%s\n' "$files" | grep -E '^(README\.md|docs/|etc/|tests/demo\.sh|(agent|cli)/.*\.(c|h|def)$)' | perl -e '
 	my $old = qr/\bown\ etcd | etcd\ of\ (?:its|your|their|our|the\ collective.s)\ own | etcd\ that\ (?:you\ run|was\ configured)
-		| (?:configured|foreign|managed|embedded|builtin)\ etcd\b(?!\.\w) | (?<!or\ Cm\ )migrate\ (?:Cm\ )?own/xi;
+		| (?:configured|foreign|managed|(?<!serving\ from\ )embedded|builtin)\ etcd\b(?!\.\w)
+		| (?<!or\ Cm\ )migrate\ (?:Cm\ )?own/xi;
 	my $vague = qr/\b(?:look(?:s|ed|ing)? | patience | troubles? | tell(?:s|ing)? | told | mend(?:s|ed|ing)? | aside
 		| a\ text | texts | doors? | pictures? | copy\ (?:on\ disk|of\ the\ database) | members?\ of\ etcd
 		| voting\ members? | may\ (?:not\ )?lead | stays\ ordered | anew)\b/xi;
