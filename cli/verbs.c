@@ -143,7 +143,7 @@ const struct verb verbs[] = {
 		.min = 1,
 		.max = 2,
 		.help = "Set the log level of the agent, or of one of its modules",
-		.details = "LEVEL is error, warning, info or debug. To read the log: journalctl -u collectived",
+		.details = "LEVEL is error, warning, info or debug; to read the log: journalctl -u collectived",
 		.hint = "this command sets the log level; to read the log: journalctl -u collectived",
 		.options = {{0, "json", .help = "Print one line of JSON"}},
 		.run = run_log,
