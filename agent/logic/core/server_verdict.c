@@ -145,8 +145,17 @@ static enum server_state judge(const struct server_round *round, const struct re
 	return keeps_up ? SERVER_WORKS : SERVER_BEHIND;
 }
 
-static uint32_t find_unreached(
-	const struct server_round *round, const struct server_verdict *verdicts, size_t server)
+/* A linearizable read at a follower passes through the leader and back. That outweighs etcd's list of connected peers, which
+ * drops a peer when an old request fails after the new connection was made, and adds it again only with the next connection. */
+static bool read_proves_link(
+	const struct reference *ref, const struct server_sample *a, const struct server_sample *b)
+{
+	return (a == ref->leader && b->read == SERVER_READ_SERVED) ||
+	       (b == ref->leader && a->read == SERVER_READ_SERVED);
+}
+
+static uint32_t find_unreached(const struct server_round *round, const struct reference *ref,
+	const struct server_verdict *verdicts, size_t server)
 {
 	const struct server_sample *s = &round->samples[server];
 	uint32_t set = 0;
@@ -154,7 +163,7 @@ static uint32_t find_unreached(
 	if (!s->n_peers || verdicts[server].state != SERVER_WORKS)
 		return 0;
 	for (size_t i = 0; i < round->n; i++) {
-		bool connected = i == server;
+		bool connected = i == server || read_proves_link(ref, s, &round->samples[i]);
 
 		for (size_t k = 0; k < s->n_peers; k++)
 			connected |= s->peers[k] == round->samples[i].listed_id;
@@ -180,7 +189,7 @@ void server_verdicts_update(const struct server_round *round, struct server_verd
 		v->usable = s->usable && is_ours(round, s);
 	}
 	for (size_t i = 0; i < round->n; i++)
-		verdicts[i].unreached = find_unreached(round, verdicts, i);
+		verdicts[i].unreached = find_unreached(round, &ref, verdicts, i);
 }
 
 bool server_verdict_is_pending(const struct server_verdict *v, usec_t since)

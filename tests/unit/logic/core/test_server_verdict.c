@@ -201,6 +201,25 @@ START_TEST(only_a_connection_between_working_servers_is_missed)
 }
 END_TEST
 
+START_TEST(a_read_through_the_leader_outweighs_its_list_of_peers)
+{
+	/* The leader and the second server each list only the third. */
+	at[0].peers[at[0].n_peers++] = at[2].id;
+	at[1].peers[at[1].n_peers++] = at[2].id;
+	at[0].read = at[2].read = SERVER_READ_SERVED;
+	ck_assert_str_eq(after(1), "www");
+	ck_assert_uint_eq(verdicts[0].unreached, 1u << 1);
+	ck_assert_uint_eq(verdicts[1].unreached, 1u << 0);
+	at[1].read = SERVER_READ_SERVED;
+	ck_assert_str_eq(after(1), "www");
+	ck_assert_uint_eq(verdicts[0].unreached | verdicts[1].unreached, 0);
+	/* Reads say nothing about the link between two followers. */
+	at[1].peers[0] = at[0].id;
+	after(1);
+	ck_assert_uint_eq(verdicts[1].unreached, 1u << 2);
+}
+END_TEST
+
 #define ACTIVE	.built_in = true, .host = SERVER_HOST_ACTIVE
 #define OFFLINE .built_in = true, .host = SERVER_HOST_OFFLINE, .host_since = 5
 
@@ -268,6 +287,7 @@ static Suite *suite(void)
 	tcase_add_test(t, a_former_leader_is_behind_and_nobody_has_diverged);
 	tcase_add_test(t, reads_show_the_history_where_the_status_is_denied);
 	tcase_add_test(t, only_a_connection_between_working_servers_is_missed);
+	tcase_add_test(t, a_read_through_the_leader_outweighs_its_list_of_peers);
 	tcase_add_loop_test(t, each_reader_gets_its_assessment, 0, ARRAY_SIZE(assessments));
 	suite_add_tcase(s, t);
 	return s;
