@@ -132,6 +132,18 @@ static void check_places(struct vsim *w, const struct vsim_request *r, const str
 		vsim_fail(w, "without %c the voters do not reach each other", 'a' + e->server);
 }
 
+static void check_restart(
+	struct vsim *w, const struct vsim_entry *e, const struct vsim_list *before)
+{
+	size_t voters = vsim_voters(before), others = living(w, before, e->id);
+
+	if (others <= voters / 2)
+		vsim_fail(
+			w, "%c was restarted although the others had no majority", 'a' + e->server);
+	if (others < voters - 1 && lived(w, e, 0))
+		vsim_fail(w, "%c was restarted while another voter was down", 'a' + e->server);
+}
+
 void vsim_check_change(struct vsim *w, const struct vsim_request *r, const struct vsim_list *before)
 {
 	struct vsim_list list = *before;
@@ -147,9 +159,8 @@ void vsim_check_change(struct vsim *w, const struct vsim_request *r, const struc
 		check_removal(w, e, before);
 	else if ((r->kind == VOTERS_UPDATE || r->kind == VOTERS_MOVE) && e->learner)
 		vsim_fail(w, "etcd forgets that %c is a learner", 'a' + e->server);
-	else if (r->kind == VOTERS_RESTART && !e->learner && voters > 1 &&
-		 living(w, before, e->id) < voters - 1)
-		vsim_fail(w, "%c was restarted while another voter was down", 'a' + e->server);
+	else if (r->kind == VOTERS_RESTART && !e->learner && voters > 1)
+		check_restart(w, e, before);
 }
 
 /* ---- time ---- */

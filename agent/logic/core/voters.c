@@ -706,6 +706,9 @@ static const struct voters_member *voters_unsettled(
 
 		if (m == except || (m->learner && (moves || !m->started || voters_is_gone(p, m))))
 			continue;
+		/* The majority that answers needs neither of two silent ones, and they must not wait for each other. */
+		if (!m->answers && !except->answers)
+			continue;
 		if (!m->answers || !voters_is_over(p, m->answers_since, VOTERS_SETTLED))
 			return m;
 	}
