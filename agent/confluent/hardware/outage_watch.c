@@ -162,8 +162,8 @@ static void outage_watch_resume(struct outage_watch *watch, usec_t now)
 	watch->resumed = true;
 	if (!key)
 		return;
-	outage_resume(
-		&watch->outage, outage_level_of(key), key->at ? clock_wall() - key->at : 0, now);
+	outage_resume(&watch->outage, outage_level_of(key), key->starting,
+		key->at ? clock_wall() - key->at : 0, now);
 	outage_watch_set_reason(watch, key->reason);
 }
 

@@ -4,13 +4,15 @@
 /* The guard reports the end of a program, but no event tells that a running one has closed its consoles. */
 #define CLOSING_POLL USEC_PER_SEC
 
-void outage_resume(struct outage *outage, enum outage_level level, usec_t age, usec_t now)
+void outage_resume(
+	struct outage *outage, enum outage_level level, bool starting, usec_t age, usec_t now)
 {
 	*outage = (struct outage){
 		.level = level,
 		.suspended = level == OUTAGE_FAILED,
 		.begun = true,
 		.faulty = true,
+		.inherited = !starting,
 		.since = now - usec_max(age, 0),
 	};
 	outage->delay_since = outage->since;
@@ -31,7 +33,7 @@ static void outage_escalate(
 		outage->level = OUTAGE_FAILED;
 	/* A start has its own time limits, and a kill would only make it begin again. */
 	outage->kill = outage->suspended && outage->level != OUTAGE_FAILED && !held &&
-		       !outage->starting && !facts->answers;
+		       !outage->starting && !outage->inherited && !facts->answers;
 	outage->wakeup = now < down_at ? down_at : now < due ? due : USEC_NEVER;
 	if (facts->answers && outage->suspended && outage->level != OUTAGE_FAILED)
 		outage->wakeup = usec_min(outage->wakeup, now + CLOSING_POLL);
@@ -51,7 +53,10 @@ void outage_decide(struct outage *outage, const struct outage_facts *facts, usec
 		outage->delay_since = now;
 	outage->spared = facts->spared;
 	outage->recovering = facts->works;
-	outage->starting = (facts->works || facts->starting) && !outage->relapsed;
+	if (facts->works || !facts->starting)
+		outage->inherited = false;
+	outage->starting =
+		(facts->works || facts->starting) && !outage->relapsed && !outage->inherited;
 	if (!facts->set_up ||
 		(facts->works && (!outage->faulty || now >= outage->works_since + grace))) {
 		*outage = (struct outage){.wakeup = USEC_NEVER};

@@ -45,12 +45,16 @@ struct outage {
 	bool begun, recovering, spared;
 	bool faulty;   /* the outage is more than a start */
 	bool relapsed; /* the program has worked during the outage, and failed again */
+	/* An earlier run of the agent has found a fault, and this one has no finding yet. To a new agent each program seems to
+	 * start, which must neither hide that fault nor lead to a kill. */
+	bool inherited;
 	usec_t since, works_since;
 	usec_t delay_since;
 };
 
 /* Goes on with an outage that an earlier run of the agent has published, and that began `age` ago. */
-void outage_resume(struct outage *outage, enum outage_level level, usec_t age, usec_t now);
+void outage_resume(
+	struct outage *outage, enum outage_level level, bool starting, usec_t age, usec_t now);
 /* Call it whenever a fact may have changed. */
 void outage_decide(struct outage *outage, const struct outage_facts *facts, usec_t now);
 

@@ -161,17 +161,37 @@ END_TEST
 
 START_TEST(a_restart_of_the_agent_neither_ends_an_outage_nor_prolongs_it)
 {
-	outage_resume(&outage, OUTAGE_DOWN, S(100), now);
+	outage_resume(&outage, OUTAGE_DOWN, false, S(100), now);
 	run(false, S(20) - 1);
 	ck_assert_int_eq(outage.level, OUTAGE_DOWN);
 	pass(1);
 	ck_assert_int_eq(outage.level, OUTAGE_FAILED);
 	/* the wall clock was set back */
-	outage_resume(&outage, OUTAGE_FAILED, -S(3600), now);
+	outage_resume(&outage, OUTAGE_FAILED, false, -S(3600), now);
 	run(false, S(1));
 	ck_assert(outage.level == OUTAGE_FAILED && outage.suspended);
 	run(true, S(10));
 	ck_assert_int_eq(outage.level, OUTAGE_NONE);
+}
+END_TEST
+
+START_TEST(a_restart_of_the_agent_does_not_turn_a_fault_into_a_start)
+{
+	facts.starting = true;
+	facts.consoles_ended = false;
+	outage_resume(&outage, OUTAGE_DOWN, true, S(100), now);
+	run(false, S(1));
+	ck_assert(outage.starting);
+	outage_resume(&outage, OUTAGE_DOWN, false, S(100), now);
+	run(false, S(30));
+	ck_assert(outage.suspended && !outage.starting && !outage.kill);
+	facts.starting = false;
+	run(false, 0);
+	ck_assert(!outage.starting && outage.kill);
+	/* This agent sees the program start. */
+	facts.starting = true;
+	run(false, 0);
+	ck_assert(outage.starting && !outage.kill);
 }
 END_TEST
 
@@ -240,6 +260,7 @@ static Suite *outage_suite(void)
 	tcase_add_test(tc, a_program_that_answers_closes_its_consoles_without_a_kill);
 	tcase_add_test(tc, a_server_without_a_program_has_no_outage);
 	tcase_add_test(tc, a_restart_of_the_agent_neither_ends_an_outage_nor_prolongs_it);
+	tcase_add_test(tc, a_restart_of_the_agent_does_not_turn_a_fault_into_a_start);
 	tcase_add_test(tc, a_short_delay_shortens_the_grace_time);
 	tcase_add_test(tc, a_slow_start_is_no_fault_and_ends_when_the_program_works);
 	tcase_add_test(tc, a_start_that_outlasts_the_delay_is_not_killed);
