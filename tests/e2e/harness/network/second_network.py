@@ -1,10 +1,13 @@
 """A second network beside the wire. No fault of the wire touches it."""
 
 import os
+import time
 
+from ..base.wait import wait_until
 from .firewall import firewall, on
 
 CAMPUS = "192.0.2.{}"
+STAMP = 0.01  # seconds: the unit in which the kernel notes when an address was added
 
 
 def add_network(servers, *patterns):
@@ -19,6 +22,8 @@ def add_network(servers, *patterns):
             at_once = ["nodad"] if ":" in pattern else []
             on(server, "ip", "address", "add", pattern.format(server.host.number), "dev", "second", *at_once)
         on(server, "ip", "link", "set", "second", "up")
+    added = time.monotonic()
+    wait_until(lambda: time.monotonic() > added + 2 * STAMP, "further addresses to count as later ones")
 
 
 def add_campus(heads, etcd_closed=True):
