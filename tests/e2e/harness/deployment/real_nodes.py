@@ -21,6 +21,9 @@ from .installer import together
 OSDEPLOY = os.environ.get("OSDEPLOY", "")
 FILES = "/var/lib/confluent"
 MODULES = "mpm_event authz_core alias proxy proxy_http ssl substitute".split()
+# apiclient names the interface by the index that one server has announced, and may then ask another server. So all have
+# the same index at each boot, as servers of one model do.
+LAN_INDEX = 100
 
 APACHE = "".join(f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so\n" for name in MODULES) + f"""
 ServerName server
@@ -79,8 +82,9 @@ class Plugged(Server):
         self.fixed = f"10.2.0.{number}"
         self.has_power = True
         host = host or room.wire.host(name)
-        ip(room.switch, f"link add {name} up master bridge type veth peer name lan address {self.mac} "
-           f"netns /proc/{os.getpid()}/fd/{host.namespace}")
+        # The kernel takes the peer's index only if the other end has one, too.
+        ip(room.switch, f"link add {name} index {1000 + number} up master bridge type veth "
+           f"peer name lan index {LAN_INDEX} address {self.mac} netns /proc/{os.getpid()}/fd/{host.namespace}")
         ip(host, f"address add {self.fixed if room.floats and number < 100 else self.address}/16 brd + dev lan",
            "link set lan up")
         super().__init__(room, name, host)
@@ -153,7 +157,9 @@ class Node(Plugged):
         wait_until(lambda: server.address in self.search() if server else self.search(), "an answer")
         self.run("sh", "-ec", BEGIN, "sh", server.address if server else "")
         address = self.configured("deploy_server")
-        return next(one for one in self.room.servers.values() if one.holds(address))
+        holders = [one for one in self.room.servers.values() if one.holds(address)]
+        assert holders, self.shell("cd /etc/confluent; cat confluent.info confluent.deploycfg")
+        return holders[0]
 
     def configured(self, key):
         return self.shell(f"sed -n 's/^{key}: //p' /etc/confluent/confluent.deploycfg").strip()
