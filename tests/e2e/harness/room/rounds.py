@@ -9,6 +9,7 @@ import re
 import time
 
 from ..base.wait import wait_until
+from ..confluent.real import CONFLUENT, is_older_than
 from ..member.agent import SANITIZER_REPORT
 from . import administrator
 from .events import EVENTS, restart_agents
@@ -16,9 +17,9 @@ from .site import NODES
 from .use import failure_of
 
 NOTICE = 45  # seconds in which the status has to notice a fault that a user has met
-# The same for a console that nobody uses. Confluent needs up to 40 s to miss a BMC, and the agent then allows
-# 30 s for a new connection.
-NOTICE_UNUSED = 90
+MISSES_BMC = 70 if CONFLUENT and not is_older_than(4) else 40  # seconds until confluent disconnects a silent console
+# As NOTICE, for a console that nobody uses. The agent allows 30 s for a new connection, and polls.
+NOTICE_UNUSED = MISSES_BMC + 50
 CRASH = re.compile(r"collectived\S*: Main process exited, code=(dumped|killed), status=\d+/(SEGV|ILL|BUS|FPE)")
 
 
