@@ -228,17 +228,17 @@ static void cluster_test_links(struct cluster *c)
 
 static void cluster_look(struct cluster *c)
 {
-	bool waits = !peers_have_answered(c->config.peers) || cluster_host_is_starting(c->host);
-
 	cluster_read_members(c);
 	cluster_list_for_health(c);
 	cluster_follow_hosts(c);
 	c->looked_at = loop_now(c->config.rt->loop);
 	c->busy_polls++;
-	loop_timer_after(c->look, waits ? SOON : PERIOD);
+	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
 	if (c->opening.timer)
 		return;
 	cluster_host_update(c->host, &c->members);
+	if (cluster_host_is_starting(c->host))
+		loop_timer_at(c->look, usec_min(loop_timer_due(c->look), c->looked_at + SOON));
 	cluster_test_links(c);
 	if (*own_address_choice(c->config.rt->own)->missing)
 		loop_timer_at(

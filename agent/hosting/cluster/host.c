@@ -38,8 +38,10 @@
 #define RETRY_FAILED   (60 * USEC_PER_SEC) /* when the supervisor has given up */
 /* So long without quorum, an etcd with outdated settings is restarted without asking anybody. */
 #define OUTDATED_PATIENCE (10 * USEC_PER_SEC)
-/* A majority that works responds within this time. One that lacks this voter must not wait for longer. */
-#define MAJORITY_TIMEOUT (2 * USEC_PER_SEC)
+/* The list of the voters is in the cache. A disk that is slow to load it must not keep etcd from starting. */
+#define LOAD_TIMEOUT (2 * USEC_PER_SEC)
+/* A member needs ETCD_GUARD_LOW_TIME and a few reads to accept a lower term. After this time something else hinders it. */
+#define COMPARISON_TIMEOUT (30 * USEC_PER_SEC)
 
 /* What becomes of this server's data while its member is on hold, because etcd was rolled back. */
 enum hold_verdict { HOLD_UNDECIDED, HOLD_KEEP, HOLD_ARCHIVE };
@@ -58,8 +60,9 @@ struct cluster_host {
 	struct etcd_health_request *round; /* decides `hold` */
 	usec_t held_at; /* when the first such round was requested; 0: none was */
 	usec_t created_at;
-	struct etcd_versions versions;	    /* of etcd's members */
-	bool trial;			    /* what local_etcd_setup.trial should be */
+	usec_t startable_at;	       /* when etcd could first have been started; 0: not yet */
+	struct etcd_versions versions; /* of etcd's members */
+	bool trial;		       /* what local_etcd_setup.trial should be */
 	struct etcd_members_record members; /* as they were at the last look */
 	uint64_t id;			    /* of this server on the list; 0: it is not there */
 	enum voters_own doing;		    /* what the last operation was for */
@@ -217,8 +220,28 @@ bool cluster_host_is_archiving(const struct cluster_host *h)
 
 bool cluster_host_is_starting(const struct cluster_host *h)
 {
-	return member_starting(h->config.member) &&
-	       loop_now(h->config.rt->loop) - h->created_at < MAJORITY_TIMEOUT;
+	const struct host_repair_view view = cluster_host_repair_view(h);
+	struct member *member = h->config.member;
+
+	if (member_held(member) || member_quorum_at(member))
+		return false;
+	if (!h->startable_at)
+		return replica_loading(member_replica(member)) &&
+		       view.now - h->created_at < LOAD_TIMEOUT;
+	if (view.now - h->startable_at >= COMPARISON_TIMEOUT)
+		return false;
+	return etcd_health_polled_at(h->config.health) < h->startable_at ||
+	       host_repair_majority_works(&view);
+}
+
+/* The member's own requests don't show whether a majority works: they fail at this server's etcd, and it rejects the responses
+ * of voters with a lower term. An earlier poll may have lacked the network. */
+static void cluster_host_poll_voters(struct cluster_host *h)
+{
+	if (h->startable_at || !h->members.n)
+		return;
+	h->startable_at = loop_now(h->config.rt->loop);
+	etcd_health_refresh(h->config.health);
 }
 
 /* True: the other voters may have been rolled back. With its higher term this etcd could become their leader, and stop all
@@ -309,6 +332,7 @@ static void cluster_host_start(struct cluster_host *h, const struct local_etcd_f
 	/* it could not listen there */
 	if (!h->address.here)
 		return;
+	cluster_host_poll_voters(h);
 	/* After a rescue two servers that return together would otherwise revive the etcd that was given up. The
 	 * supervisor waits for this order when the server has been started. */
 	if (h->config.peers && !peers_have_answered(h->config.peers))

@@ -41,7 +41,8 @@ bool cluster_host_is_archiving(const struct cluster_host *host);
 bool cluster_host_is_outvoted(const struct cluster_host *host);
 /* cut_off: this server does not reach the ports of the others' etcd, so its own is not to blame for that. */
 void cluster_host_set_cut_off(struct cluster_host *host, bool cut_off);
-/* True: the start of etcd waits for the first response of the other voters. Update again soon. */
+/* True: the member has not read from etcd yet, and a majority may work without this server. The start of etcd waits for that
+ * read. Update again soon. */
 bool cluster_host_is_starting(const struct cluster_host *host);
 const struct host_address *cluster_host_address(const struct cluster_host *host);
 /* Restarts etcd at own_address_for_joiner(). done is called once, from the loop; -ETIMEDOUT: it does not answer yet. */

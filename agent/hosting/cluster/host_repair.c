@@ -35,13 +35,10 @@ static bool repair_majority_is_ahead(
 	return own->verdict.state == SERVER_WORKS && 2 * ahead > voters;
 }
 
-bool host_repair_is_outvoted(const struct host_repair_view *view)
+bool host_repair_majority_works(const struct host_repair_view *view)
 {
-	const struct etcd_seen *own = repair_find_voter(view);
 	size_t voters = 0, working = 0;
 
-	if (!own || own->verdict.state == SERVER_WORKS)
-		return false;
 	for (const struct etcd_seen *m = view->members; m < view->members + view->n; m++) {
 		if (m->listed.learner)
 			continue;
@@ -50,6 +47,13 @@ bool host_repair_is_outvoted(const struct host_repair_view *view)
 		working += m->verdict.state == SERVER_WORKS && !m->verdict.contradictions;
 	}
 	return 2 * working > voters;
+}
+
+bool host_repair_is_outvoted(const struct host_repair_view *view)
+{
+	const struct etcd_seen *own = repair_find_voter(view);
+
+	return own && own->verdict.state != SERVER_WORKS && host_repair_majority_works(view);
 }
 
 /* A voter that answers but has no leader is cut off by the network, which neither step changes. */

@@ -52,6 +52,7 @@ struct host_repair {
 /* Call it again and again. */
 enum host_repair_step host_repair_decide(
 	struct host_repair *repair, const struct host_repair_view *view);
+bool host_repair_majority_works(const struct host_repair_view *view);
 /* True: this server's voter does not work, and a majority works without it. */
 bool host_repair_is_outvoted(const struct host_repair_view *view);
 

@@ -62,6 +62,7 @@ struct etcd_health {
 	enum phase phase;
 	usec_t asked_at;  /* when the last round began to probe */
 	usec_t timeout;	  /* of its probes */
+	usec_t polled_at; /* `asked_at` of the last round that has ended */
 	usec_t peers_due; /* when the connections of an external etcd are read next */
 	bool reads_peers;
 	bool requested;		      /* this round is no regular one */
@@ -308,6 +309,7 @@ static void health_publish(struct etcd_health *h)
 		verdicts[i] = h->seen[i].verdict;
 	}
 	round.samples = samples;
+	h->polled_at = round.began;
 	server_verdicts_update(&round, verdicts);
 	for (size_t i = 0; i < round.n; i++) {
 		h->seen[i].verdict = verdicts[i];
@@ -824,6 +826,11 @@ const struct etcd_seen *etcd_health_members(const struct etcd_health *h, size_t 
 {
 	*ret_n = h->n_members;
 	return h->seen;
+}
+
+usec_t etcd_health_polled_at(const struct etcd_health *h)
+{
+	return h->polled_at;
 }
 
 const struct etcd_seen *etcd_health_find(const struct etcd_health *h, uint64_t id)

@@ -67,6 +67,8 @@ bool etcd_health_may_ask(const char *url, bool local);
 
 /* Valid until control returns to the loop, or the list changes. */
 const struct etcd_seen *etcd_health_members(const struct etcd_health *health, size_t *ret_n);
+/* When the round began that has given the present verdicts. 0: no round has ended. */
+usec_t etcd_health_polled_at(const struct etcd_health *health);
 /* Returns the row of a member of etcd. One that is not listed has a row with the verdict SERVER_UNKNOWN. */
 const struct etcd_seen *etcd_health_find(const struct etcd_health *health, uint64_t id);
 /* Returns the voters of an external etcd that this member can't use, as `unreached` of core/stopping.h, or NULL if there are

@@ -60,7 +60,12 @@ def make_raft_leader(server, voters):
     wait_until(leads, f"the etcd of {server.title} to lead")
 
 
-def copy_disks_in_turn(site, servers, images, elections=0):
+def has_saved_its_term(server):
+    with open(os.path.join(server.state_dir, "etcd"), encoding="ascii") as file:
+        return file.read().split()[3] == server.etcd.status()["raftTerm"]
+
+
+def copy_disks_in_turn(site, servers, images, elections=0, term_saved=False):
     """Each copy has ten more nodes than the one before. The elections precede the last copy, and raise its term."""
     voters = site.agents[:3]
     for server in servers:
@@ -68,6 +73,8 @@ def copy_disks_in_turn(site, servers, images, elections=0):
             make_raft_leader(voters[number % 3], voters)
         for number in range(10):
             wait_until(lambda s=server, n=number: s.run(f"nodedefine {s.title}n{n}"), "a write")
+        if term_saved and server is servers[-1]:
+            wait_until(lambda s=server: has_saved_its_term(s), f"{server.title} to save etcd's term")
         copy_disk(site, server, images)
 
 
@@ -107,11 +114,16 @@ def archives(server):
 
 
 @pytest.mark.takes(30)
-@pytest.mark.parametrize("elections", [0, pytest.param(6, marks=pytest.mark.essential)])
-def test_the_newest_of_three_restored_voters_starts_last(new_site, tmp_path, elections):
+@pytest.mark.parametrize("elections, term_saved", [
+    (0, False),
+    pytest.param(6, False, marks=pytest.mark.essential),
+    pytest.param(6, True, marks=pytest.mark.essential),
+])
+def test_the_newest_of_three_restored_voters_starts_last(new_site, tmp_path, elections, term_saved):
+    """An agent that has saved the higher term rejects the responses of the other voters for some seconds."""
     site = new_site(confluent=None)
     members = mgt1, mgt2, mgt3 = site.grown(3)
-    copy_disks_in_turn(site, members, tmp_path, elections)
+    copy_disks_in_turn(site, members, tmp_path, elections, term_saved)
     put_back(members, tmp_path)
     mgt1.power_on()
     mgt2.power_on()

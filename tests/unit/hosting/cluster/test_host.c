@@ -35,7 +35,7 @@
 static struct supervisor_status process;
 static struct local_etcd_facts facts;
 static struct cluster_files_facts files;
-static bool quorum, current, has_left, held;
+static bool quorum, current, has_left, held, loading;
 static const char *state; /* of the member */
 static char did[32];	  /* the last operation; "": none was begun */
 static struct local_etcd_setup used;
@@ -131,6 +131,9 @@ void aside_sweep(struct worker *worker UNUSED, const char *etcd_dir UNUSED, usec
 
 static struct etcd_seen seen[ETCD_MEMBERS_MAX]; /* in the order of `members` */
 static etcd_health_fn *polled;			/* NULL: no round was requested */
+static usec_t polled_at;
+static unsigned refreshes;
+static bool poll_lasts; /* the test ends it by setting `polled_at` */
 
 const struct etcd_seen *etcd_health_members(const struct etcd_health *health UNUSED, size_t *ret_n)
 {
@@ -155,6 +158,18 @@ struct etcd_health_request *etcd_health_request(struct etcd_health *health UNUSE
 	return (void *)&polled;
 }
 
+usec_t etcd_health_polled_at(const struct etcd_health *health UNUSED)
+{
+	return polled_at;
+}
+
+void etcd_health_refresh(struct etcd_health *health UNUSED)
+{
+	refreshes++;
+	if (!poll_lasts)
+		polled_at = loop_now(loop);
+}
+
 void etcd_health_cancel(struct etcd_health_request *request UNUSED)
 {
 }
@@ -164,6 +179,11 @@ void etcd_health_cancel(struct etcd_health_request *request UNUSED)
 bool member_quorum(const struct member *m UNUSED)
 {
 	return quorum;
+}
+
+usec_t member_quorum_at(const struct member *m UNUSED)
+{
+	return text_eq(state, "starting") || text_eq(state, "failing") ? 0 : 1;
 }
 
 bool member_held(const struct member *m UNUSED)
@@ -205,6 +225,11 @@ struct etcd_versions cluster_versions(
 	const struct replica *replica UNUSED, const struct etcd_members_record *list UNUSED)
 {
 	return (struct etcd_versions){.oldest = "3.4.23", .newest = "3.5.16"};
+}
+
+bool replica_loading(const struct replica *replica UNUSED)
+{
+	return loading;
 }
 
 usec_t replica_age(const struct replica *replica UNUSED)
@@ -338,7 +363,9 @@ static void set_up(void)
 	files = (struct cluster_files_facts){.owner = nothing, .from = nothing, .setup = nothing};
 	facts = (struct local_etcd_facts){.files = &files, .setup = "", .process = &process};
 	quorum = current = true;
-	has_left = held = false;
+	has_left = held = loading = poll_lasts = false;
+	polled_at = 0;
+	refreshes = 0;
 	memset(seen, 0, sizeof(seen));
 	polled = NULL;
 	fake_kernel_reset("10.0.0.1");
@@ -501,15 +528,58 @@ static void list_three_voters(void)
 START_TEST(a_voter_starts_after_a_running_majority_was_compared)
 {
 	list_three_voters();
-	state = "starting";
+	state = "failing"; /* its first request went to this server's etcd, or found a lower term */
 	quorum = current = false;
 	ck_assert_str_eq(look(), "");
-	pass(2 * USEC_PER_SEC); /* there is no majority without it */
-	ck_assert_str_eq(look(), "start");
+	pass(29 * USEC_PER_SEC);
+	ck_assert_str_eq(look(), "");
+	ck_assert(cluster_host_is_starting(host));
 	state = "registering";
 	quorum = true;
 	ck_assert_str_eq(look(), "");
 	current = true;
+	ck_assert_str_eq(look(), "start");
+}
+END_TEST
+
+START_TEST(a_voter_starts_when_a_new_poll_finds_no_majority_without_it)
+{
+	list_three_voters();
+	seen[0].verdict.state = SERVER_NO_LEADER;
+	seen[1].verdict.state = SERVER_DOWN;
+	state = "starting";
+	quorum = current = false;
+	poll_lasts = true;
+	polled_at = loop_now(loop);
+	pass(USEC_PER_SEC);
+	ck_assert_str_eq(look(), "");
+	ck_assert_str_eq(look(), "");
+	ck_assert_uint_eq(refreshes, 1);
+	polled_at = loop_now(loop);
+	ck_assert_str_eq(look(), "start");
+}
+END_TEST
+
+START_TEST(a_voter_starts_at_last_if_its_member_cannot_read)
+{
+	list_three_voters();
+	state = "failing";
+	quorum = current = false;
+	ck_assert_str_eq(look(), "");
+	pass(30 * USEC_PER_SEC);
+	ck_assert_str_eq(look(), "start");
+}
+END_TEST
+
+START_TEST(a_voter_waits_briefly_for_the_list_in_the_cache)
+{
+	list_three_voters();
+	members.n = 0;
+	loading = true;
+	state = "starting";
+	quorum = current = false;
+	ck_assert_str_eq(look(), "");
+	pass(2 * USEC_PER_SEC);
 	ck_assert_str_eq(look(), "start");
 }
 END_TEST
@@ -959,6 +1029,9 @@ static Suite *suite(void)
 	tcase_add_test(t, a_deletion_that_was_an_error_does_not_shorten_the_wait_after_the_next);
 	tcase_add_test(t, the_leader_is_told_which_data_are_lost);
 	tcase_add_test(t, a_voter_starts_after_a_running_majority_was_compared);
+	tcase_add_test(t, a_voter_starts_when_a_new_poll_finds_no_majority_without_it);
+	tcase_add_test(t, a_voter_starts_at_last_if_its_member_cannot_read);
+	tcase_add_test(t, a_voter_waits_briefly_for_the_list_in_the_cache);
 	tcase_add_loop_test(t, a_member_on_hold_archives_a_voter_only_if_the_others_work, 0, 2);
 	tcase_add_loop_test(
 		t, a_member_on_hold_waits_until_its_voter_has_caught_up_or_is_behind, 0, 2);

@@ -115,6 +115,22 @@ START_TEST(no_member_is_dead_while_all_answer)
 }
 END_TEST
 
+START_TEST(a_round_counts_as_a_poll_when_it_has_ended)
+{
+	usec_t before;
+
+	*list = '\0';
+	begin(1, 1);
+	add_member(1, "e", s.fakes[0].url);
+	before = loop_now(s.loop);
+	etcd_health_refresh(health);
+	ck_assert_int_eq(etcd_health_polled_at(health), 0);
+	rounds(1);
+	ck_assert_int_ge(etcd_health_polled_at(health), before);
+	end();
+}
+END_TEST
+
 START_TEST(a_member_that_fails_twice_is_dead_until_it_answers)
 {
 	*list = '\0';
@@ -278,6 +294,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("health");
 
 	tcase_add_test(t, no_member_is_dead_while_all_answer);
+	tcase_add_test(t, a_round_counts_as_a_poll_when_it_has_ended);
 	tcase_add_test(t, a_member_that_fails_twice_is_dead_until_it_answers);
 	tcase_add_test(t, an_endpoint_outside_the_list_is_reported_by_its_address);
 	tcase_add_test(t, an_address_that_cannot_be_judged_is_not_dead);
