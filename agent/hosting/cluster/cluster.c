@@ -39,6 +39,7 @@
 #define SOON	       (100 * USEC_PER_MSEC) /* while etcd waits for what other members say */
 #define PERIOD	       (5 * USEC_PER_SEC)
 #define ADDRESS_PERIOD USEC_PER_SEC	    /* while this server lacks its address */
+#define START_PERIOD   USEC_PER_SEC	    /* between two polls of an etcd that starts */
 #define PAUSE	       (50 * USEC_PER_MSEC) /* between two looks, also while much changes */
 /* Each write to the database counts as a change, and a poll lists this server's addresses and derives keys. After so many
  * polls without a rest, the pause is longer. */
@@ -175,19 +176,35 @@ static void cluster_list_for_health(struct cluster *c)
 	etcd_health_take_list(health_table(c->config.health), list, c->members.n);
 }
 
-/* Whether the etcd of a server is down, too, or back again, should not wait for the next poll. */
+static void cluster_look_within(struct cluster *c, usec_t time)
+{
+	loop_timer_at(c->look, usec_min(loop_timer_due(c->look), c->looked_at + time));
+}
+
+/* Whether the etcd of a server is down, too, or back again, should not wait for the next regular poll. A server's etcd returns
+ * shortly after its member, so it is polled until it answers or has had its time to start. */
 static void cluster_follow_hosts(struct cluster *c)
 {
+	struct etcd_health *table = health_table(c->config.health);
+	const usec_t polled_at = etcd_health_polled_at(table);
 	unsigned active = 0;
+	bool starting = false;
 
 	for (size_t i = 0; i < c->members.n; i++) {
 		const struct roster_member *host =
 			roster_find(member_roster(c->config.member), c->members.at[i].host);
 
-		active |= host && host->is_active ? 1u << i : 0;
+		if (!host || !host->is_active)
+			continue;
+		active |= 1u << i;
+		starting |=
+			polled_at < host->since + CLUSTER_START_TIME &&
+			etcd_health_find(table, c->members.at[i].id)->verdict.state == SERVER_DOWN;
 	}
-	if (active != c->active_hosts)
-		etcd_health_refresh(health_table(c->config.health));
+	if (active != c->active_hosts || (starting && c->looked_at - polled_at >= START_PERIOD))
+		etcd_health_refresh(table);
+	if (starting)
+		cluster_look_within(c, SOON);
 	c->active_hosts = active;
 }
 
@@ -230,19 +247,18 @@ static void cluster_look(struct cluster *c)
 {
 	cluster_read_members(c);
 	cluster_list_for_health(c);
-	cluster_follow_hosts(c);
 	c->looked_at = loop_now(c->config.rt->loop);
 	c->busy_polls++;
 	loop_timer_after(c->look, peers_have_answered(c->config.peers) ? PERIOD : SOON);
+	cluster_follow_hosts(c);
 	if (c->opening.timer)
 		return;
 	cluster_host_update(c->host, &c->members);
 	if (cluster_host_is_starting(c->host))
-		loop_timer_at(c->look, usec_min(loop_timer_due(c->look), c->looked_at + SOON));
+		cluster_look_within(c, SOON);
 	cluster_test_links(c);
 	if (*own_address_choice(c->config.rt->own)->missing)
-		loop_timer_at(
-			c->look, usec_min(loop_timer_due(c->look), c->looked_at + ADDRESS_PERIOD));
+		cluster_look_within(c, ADDRESS_PERIOD);
 	cluster_endpoints_update(c->endpoints, &c->members, cluster_host_address(c->host));
 	cluster_controller_changed(c->controller);
 	snapshots_update(c->snapshots, &c->members);

@@ -23,6 +23,9 @@
 #include "identity/runtime.h"
 #include "record/etcd_records.h"
 
+/* A member registers before its server's etcd answers. For this time afterwards, a failed poll shows no broken link. */
+#define CLUSTER_START_TIME (5 * USEC_PER_SEC)
+
 struct cluster;
 struct health;
 struct local_etcd;

@@ -421,10 +421,11 @@ char *neighbours_unreached(const struct neighbours *n)
 		for (size_t k = 0; k < members->n; k++) {
 			const char *host = members->at[k].host;
 
-			/* a poll from before the return of a server says nothing about the link */
+			/* A poll from before the return of that etcd says nothing about the link. */
 			if (text_eq(members->at[k].client, dead[i].url) &&
 				neighbours_runs_etcd(n, host) &&
-				dead[i].asked_at >= neighbours_active(n, host)->since)
+				dead[i].asked_at >=
+					neighbours_active(n, host)->since + CLUSTER_START_TIME)
 				stopping_add_name(&names, host);
 		}
 	}

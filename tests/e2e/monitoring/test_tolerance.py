@@ -104,21 +104,27 @@ def test_a_member_that_gets_only_small_packets_is_not_in_sync(new_site, voter):
 
 @pytest.mark.takes(30)
 @pytest.mark.usefixtures("short_leases")
-def test_the_absence_of_a_server_is_no_broken_link_when_it_returns(new_site):
+@pytest.mark.parametrize("boots", [False, True], ids=["it resumes", "it boots"])
+def test_the_absence_of_a_server_is_no_broken_link_when_it_returns(new_site, boots):
+    """After a boot the agent registers before its etcd answers."""
     mgt1, mgt2, mgt3 = members = new_site(confluent=None).grown(3)
     lead_etcd(mgt1, members)
     etcd, shared = mgt1.client(), mgt1.world.key("status/")
-    mgt3.stop()
-    mgt3.etcd.process.stop()
+    if boots:
+        mgt3.power_off()
+    else:
+        mgt3.stop()
+        mgt3.etcd.process.stop()
     for member in (mgt1, mgt2):
         member.process.wait_for_line("the database is not being replicated to mgt3")
         member.process.wait_for_line("mgt3 is offline")
     wait_until(lambda: "unreached" not in str(etcd.list(shared)), "the members to explain it by the absence")
     before = etcd.revision()
-    # after a start its agent might be back before its etcd, and the report would be true
-    mgt3.etcd.process.cont()
-    mgt3.etcd.status()
-    mgt3.cont()
+    if boots:
+        mgt3.power_on()
+    else:
+        mgt3.etcd.process.cont()
+        mgt3.cont()
     for member in members:
         wait_tolerated(member, 1)
     assert "unreached" not in str(etcd.history(shared, before + 1))
