@@ -135,14 +135,14 @@ def test_bmcs_that_start_after_confluent_do_not_hold_up_the_start(new_site):
     mgt1, mgt2, _ = site.servers
     # With so many nodes, confluent waits at least two minutes before it tries a console again.
     site.run("nodedefine spare1-spare2400 console.logging=none")
+    # A confluent that is still taking in the new nodes may be too busy to hear a BMC that answers.
+    site.serving()
     mgt2.process("confluent").kill()
     with results.without_bmcs(site, mgt2):
         killed = max(path.stat().st_mtime for path in (mgt2.logs / "consoles").iterdir())
         wait_until(lambda: time.time() > killed + 1, "the next second of the logs")
         mgt2.start("confluent")
         wait_finding(mgt1.agent, "consoles_down", "mgt2", deadline=EVENTUALLY)
-        # A confluent that is still taking in the new nodes may be too busy to hear a BMC that answers.
-        site.serving()
         assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
         wait_finding(mgt1.agent, "requests_failed", "mgt2")
     wait_no_finding(mgt1.agent, "nodes_failing", deadline=RECHECK)
