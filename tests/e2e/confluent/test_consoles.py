@@ -228,7 +228,7 @@ def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following
     work(screens, manager)
 
 
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", released.LAST])
+@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", released.LAST])
 @released.FORMER_BRIDGE
 def test_a_console_returns_from_a_manager_of_a_former_release(following, screens, release):
     manager = following.servers[1]

@@ -76,7 +76,7 @@ def shipped(commit, name):
                           capture_output=True).stdout
 
 
-def record_confluent(site, release=RELEASE, commit=COMMIT):
+def record_confluent(site, release=RELEASE, commit=COMMIT, add_news=None):
     """A confluent with two nodes and a user is enabled and follows; the agent's files are in /etc/collective."""
     mgt1 = former.server(site, "mgt1", release)
     services = FollowingServices(mgt1, lambda name: shipped(commit, name))
@@ -90,9 +90,11 @@ def record_confluent(site, release=RELEASE, commit=COMMIT):
         nodes = services.confluent.nodes()
         assert services.hardware("enable", "--yes")["imported"]["nodes"] == 2
         mgt1.run("nodeattrib n1 custom.nodesecret.bios=sesame")
+        news = add_news(mgt1) if add_news else {}
         question = ["nodeattrib", "everything"]
         content = {"nodes": nodes, "answers": [[question, list(record.run(mgt1, *question))]],
                    "secrets": record.secrets(mgt1, ["n1"])}
+        content |= news
         services.stop_all()
         services.systemctl("stop", AGENT)
         former.save(site, release, "confluent.json", content, units=services.units, collective=services.agent_folder)

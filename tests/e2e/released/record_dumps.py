@@ -17,7 +17,7 @@ from harness.member.backup import collective, save  # noqa: E402 (needs the path
 from harness.releases import released  # noqa: E402 (needs the path)
 from harness.site import Site  # noqa: E402 (needs the path)
 
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
 COMMANDS = (
     ("nodeattrib", "n7", "location.room=hall {{east}}"),
     ("nodegroupattrib", "spare", "location.room={{tbd}}"),

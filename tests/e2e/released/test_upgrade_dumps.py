@@ -57,7 +57,7 @@ def remove_all(member, tmp_path):
     collective(member, "restore", str(tmp_path / "none"), "--replace")
 
 
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
 def test_a_release_reads_the_present_configuration(world, members, tmp_path, release):
     members[0].run("nodedefine n1 location.u=1")
     text = dump(members[0], tmp_path / "new")

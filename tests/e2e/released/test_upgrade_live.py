@@ -16,7 +16,7 @@ from harness.member.guard import Guard
 from harness.releases import released
 from harness.standins.standin import StandIn
 
-FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", released.LAST]
+FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", released.LAST]
 
 
 def server(site, title, old):
@@ -204,7 +204,7 @@ def check_following(site, node):
 
 @pytest.mark.takes(10)
 @pytest.mark.parametrize("release",
-                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", released.LAST])
+                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0", released.LAST])
 def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd, release):
     site = new_site(etcd=each_etcd, confluent=followers(lambda server: run_release(server, release))).start(2)
     first, second = site.servers
@@ -222,7 +222,7 @@ def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd
 @pytest.mark.takes(10)
 @pytest.mark.confluent
 @released.FORMER_BRIDGE
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", released.LAST])
+@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0", released.LAST])
 def test_installations_go_on_over_the_upgrade_of_all_agents(new_site, release):
     """The upgrade meets a node before each step. Bridges and guards stay those of the release."""
     site = new_site(confluent=followers(lambda server: run_release(server, release))).start(2)

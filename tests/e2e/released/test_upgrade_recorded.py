@@ -18,7 +18,8 @@ from harness.member.findings import wait_finding
 from harness.member.reader import as_reader
 from harness.member.users import stored
 from harness.member.wire import Session
-from harness.network.networks import Recorded
+from harness.network.networks import Namespaces, Recorded
+from harness.network.second_network import add_campus, campus_address
 from harness.releases import released
 from harness.releases.answers import ask, bundle_format, check_answers, check_secrets, told
 from harness.releases.released_site import FOLDER, define_roles, folders_of, load, unpack
@@ -32,11 +33,12 @@ def shipped(name):
 @pytest.fixture(name="recordings", scope="module")
 def load_recordings():
     return {release: load(release, "collective.json")
-            for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")}
+            for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")}
 
 
 @pytest.fixture(name="recorded",
-                params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
+                params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0",
+                        "0.8.0"])
 def choose_recording(request, recordings):
     return recordings[request.param]
 
@@ -194,7 +196,8 @@ def check_role(member):
 
 @pytest.mark.needs("root")
 @pytest.mark.takes(15)
-@pytest.mark.parametrize("recorded", ["0.5.0", "0.6.0", pytest.param("0.7.0", marks=pytest.mark.slow)], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.5.0", "0.6.0", pytest.param("0.7.0", marks=pytest.mark.slow), "0.8.0"],
+                         indirect=True)
 def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, members, recorded):
     mgt1, _, _ = [member.start() for member in members]
     recorded_site.settled(members)
@@ -214,7 +217,7 @@ def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, mem
 
 
 @pytest.mark.takes(10)
-@pytest.mark.parametrize("recorded", ["0.6.0", "0.7.0"], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.6.0", "0.7.0", "0.8.0"], indirect=True)
 def test_a_recorded_command_is_undone_and_an_undo_is_redone(recorded_site, members, recorded):
     mgt1, _, _ = [member.start() for member in members]
     recorded_site.settled(members)
@@ -225,7 +228,7 @@ def test_a_recorded_command_is_undone_and_an_undo_is_redone(recorded_site, membe
 
 
 @pytest.mark.takes(15)
-@pytest.mark.parametrize("recorded", ["0.7.0"], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.7.0", "0.8.0"], indirect=True)
 def test_recorded_installers_are_named_and_their_server_keeps_them(recorded_site, members, recorded):
     mgt1, mgt2, mgt3 = members
     for member in (mgt1, mgt2):
@@ -240,6 +243,21 @@ def test_recorded_installers_are_named_and_their_server_keeps_them(recorded_site
     mgt3.start()
     unfinished = {"installer2": recorded["installers"]["nodes"]["installer2"] | {"lost": True}}
     wait_until(lambda: stored_nodes() == unfinished, "mgt3 to update its record")
+
+
+@pytest.mark.takes(10)
+def test_a_server_uses_its_recorded_home(new_site):
+    recorded = load("0.8.0", "home.json")
+    site = new_site(network=Namespaces(), confluent=None)
+    head = site.found()[0]
+    sn1 = site.add(head, "sn1", "-n")
+    add_campus([head, sn1])
+    assert sn1.term() == 0
+    collective_id = json.loads(site.etcd.get(site.key("collective")).value)["id"]
+    pathlib.Path(sn1.state_dir, "home").write_text(recorded["home"].replace(recorded["id"], collective_id), "ascii")
+    sn1.start()
+    wait_until(lambda: {row["name"]: row["address"] for row in head.ask("status")["members"]}["sn1"] ==
+               campus_address(sn1), "sn1 to announce its home")
 
 
 def files_below(folder):
@@ -278,7 +296,7 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
 
 @pytest.mark.needs("root")
 @pytest.mark.parametrize("release",
-                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0"])
+                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
 @pytest.mark.takes(15)
 def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request, release):
     enabled = load(release, "confluent.json")
@@ -293,6 +311,9 @@ def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_si
     assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
     check_answers(mgt1, enabled)
     check_secrets(mgt1, enabled)
+    if "failing" in enabled:
+        # No request has failed since the start, so this comes from the recorded outcomes.
+        assert wait_finding(mgt1, "requests_failed")["text"] == enabled["failing"]
     assert pathlib.Path(services.agent_folder, "confluent-master.key").read_text("ascii") == MASTER_KEY + "\n"
     assert mgt1.request("retrieve", "/users/")[0]["item"]["href"].startswith("alice")
 

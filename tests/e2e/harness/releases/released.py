@@ -23,7 +23,7 @@ from ..member.agent import AGENT, COMMAND
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(E2E, "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
-LAST = "0.7.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
+LAST = "0.8.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
 # The mark for a test in which confluent follows the bridge of a release.
 FORMER_BRIDGE = since(3, 15, why="it refuses the load of a release before 0.6.0")
 
