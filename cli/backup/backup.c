@@ -10,7 +10,8 @@
 #include "base/textfile.h"
 #include "cli/frame/ask.h"
 
-#define PASSWORD_MAX 8192
+#define PASSWORD_MAX	8192
+#define PASSWORD_OPTION "--password-file FILE"
 
 static int backup_read_password(const char *path, char **ret, struct err *err)
 {
@@ -31,11 +32,11 @@ int backup_password(struct call *call, bool twice, char **ret, struct err *err)
 
 	if (!path && twice)
 		password = ask_hidden_twice(call, "Password of the backup: ",
-			"Repeat the password: ", "The passwords do not match.\n");
+			"Repeat the password: ", "The passwords do not match.\n", PASSWORD_OPTION);
 	else if (!path)
-		password = ask_hidden(call, "Password of the backup: ");
+		password = ask_hidden(call, "Password of the backup: ", PASSWORD_OPTION);
 	else if (text_eq(path, "-"))
-		password = ask_hidden(call, "");
+		password = ask_hidden(call, "", PASSWORD_OPTION);
 	else
 		rc = backup_read_password(path, &password, err);
 	if (rc < 0)

@@ -133,7 +133,7 @@ static int restore_send(
 /* Where questions are asked; NULL: the restore goes on without them. */
 static FILE *restore_asks_at(struct call *call)
 {
-	return call_option(call, "yes") ? NULL : restore_terminal(call);
+	return call_option(call, "yes") ? NULL : ask_terminal(call);
 }
 
 static bool restore_arms(const json *answer)
@@ -189,7 +189,7 @@ static int restore_send_undoably(
 static int restore_confirm(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_preview)
 {
-	FILE *terminal = restore_terminal(upload->call);
+	FILE *terminal = ask_terminal(upload->call);
 	CLEANUP(json_freep) json *answer = NULL;
 	int64_t deletes;
 	int status;

@@ -2,11 +2,9 @@
 #include "cli/backup/restore_preview.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/frame/ask.h"
 #include "cli/frame/commands.h"
 #include "noderange/noderange.h"
 #include "plan/backup.h"
@@ -121,12 +119,4 @@ void restore_print_changes(FILE *out, const json *preview, bool only_deletions)
 			output_printf(out, "%s ", kind);
 		output_line(out, "%s: %s", answer_text(it, "names"), change);
 	}
-}
-
-/* Ansible leaves a terminal on standard input and reads the output itself: nobody would see a question. */
-FILE *restore_terminal(struct call *call)
-{
-	FILE *out = isatty(fileno(call->err)) ? call->err : call->out;
-
-	return ask_possible(call) && isatty(fileno(out)) ? out : NULL;
 }

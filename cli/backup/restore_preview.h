@@ -15,7 +15,5 @@
 /* rows: the agent's "changes". Returns {"changes":[{"kind","names","change"},…],"deletes":N,"status":"Would …"}, new. */
 json *restore_preview(const json *rows);
 void restore_print_changes(FILE *out, const json *preview, bool only_deletions);
-/* Where a question would be seen; NULL: nobody would answer it. */
-FILE *restore_terminal(struct call *call);
 
 #endif

@@ -192,6 +192,7 @@ static int undo_after_asking(struct call *call, const char *revision, FILE *term
 	CLEANUP(outcome_done) struct outcome shown = {0};
 	CLEANUP(outcome_done) struct outcome done = {0};
 	CLEANUP(json_freep) json *preview = NULL;
+	CLEANUP(freep) char *question = NULL;
 
 	if (undo_ask(call, revision, true, &shown) != CLI_OK)
 		return CLI_FAILED;
@@ -201,9 +202,11 @@ static int undo_after_asking(struct call *call, const char *revision, FILE *term
 	preview = restore_preview(shown.changes);
 	restore_print_changes(terminal, preview, true);
 	undo_print_kept(terminal, shown.answer, true);
-	output_printf(terminal, "%s. Undo it? [y/N] ", answer_text(preview, "status"));
-	if (!ask_is_yes(call, terminal))
-		return command_failed(call, "Nothing was changed (--yes skips this prompt)");
+	question = xasprintf("%s. Undo it? [y/N] ", answer_text(preview, "status"));
+	if (!ask_yes(call, terminal, question, "--yes"))
+		return command_failed(
+			call, call->unanswered ? "Nothing was changed"
+					       : "Nothing was changed (--yes skips this prompt)");
 	if (undo_ask(call, answer_text(shown.answer, "command/label"), false, &done) != CLI_OK)
 		return CLI_FAILED;
 	return undo_print_result(call, done.answer);
@@ -213,7 +216,7 @@ int run_undo(struct call *call)
 {
 	CLEANUP(outcome_done) struct outcome done = {0};
 	const char *revision = call->count ? call->args[0] : NULL;
-	FILE *terminal = call_option(call, "yes") ? NULL : restore_terminal(call);
+	FILE *terminal = call_option(call, "yes") ? NULL : ask_terminal(call);
 
 	if (call_option(call, "dry-run"))
 		return undo_dry_run(call, revision);

@@ -162,16 +162,16 @@ static int count_node(const json *frame, void *arg)
 
 static bool confirm_change(struct session *s, const struct counter *c)
 {
-	FILE *out = command_text_out(s->call);
+	char shown[TEXT_PRINTABLE_MAX];
+	CLEANUP(freep) char *question = NULL;
 
-	if (c->n == 1) {
-		fputs("Command is about to affect node ", out);
-		session_print(out, c->first);
-	} else {
-		fprintf(out, "Command is about to affect %" PRId64 " nodes", c->n);
-	}
-	fputs(", continue (y/n)? ", out);
-	return ask_is_yes(s->call, out);
+	if (c->n == 1)
+		question = xasprintf("Command is about to affect node %s, continue (y/n)? ",
+			text_printable(c->first, strlen(c->first), shown));
+	else
+		question = xasprintf(
+			"Command is about to affect %" PRId64 " nodes, continue (y/n)? ", c->n);
+	return ask_yes(s->call, command_text_out(s->call), question, "a higher --maxnodes");
 }
 
 bool session_may_change(struct session *s, const char *noderange)
@@ -194,7 +194,8 @@ bool session_may_change(struct session *s, const char *noderange)
 	path = session_path(s, "/noderange/", noderange, "/nodes/");
 	may = path && session_request(s, "retrieve", path, NULL, count_node, &c) && !s->status;
 	if (may && c.n > max && !confirm_change(s, &c)) {
-		session_fail(s, CLI_FAILED, "Aborting at user request");
+		session_fail(s, CLI_FAILED,
+			s->call->unanswered ? "Nothing was changed" : "Aborting at user request");
 		may = false;
 	}
 	free(c.first);

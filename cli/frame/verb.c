@@ -253,6 +253,8 @@ void call_done(struct call *call)
 	secret_free(TAKE(call->secret));
 	free(TAKE(call->target));
 	json_free(TAKE(call->paused));
+	if (call->terminal)
+		fclose(TAKE(call->terminal));
 }
 
 static const struct verb *verb_find_in(const struct verb *table, const char *name)

@@ -76,6 +76,8 @@ struct call {
 	json *paused; /* the order that pauses automatic moves, from the last answer; NULL: none */
 	bool paused_printed; /* the user was told so */
 	FILE *in, *out, *err;
+	FILE *terminal;	 /* see ask_terminal(); owned by the call */
+	bool unanswered; /* nobody has answered a question, and the error was printed */
 };
 
 /* The value of an option, by its letter or name. NULL: not given; "": given without a value. */

@@ -3,6 +3,7 @@
  * copies of it are wiped, and the one in argv was already wiped when the options were parsed (verb_option.secret).
  */
 #include "config.h"
+#include "cli/frame/ask.h"
 #include "cli/frame/commands.h"
 
 #include <string.h>
@@ -25,27 +26,22 @@ static char *join_trim(const char *text)
 	return xstrndup(text, len);
 }
 
-/* Reads one line; NULL: the file has ended. */
-static char *join_read_line(FILE *in)
+/* NULL: there is no answer. */
+static char *join_ask(struct call *call, const char *question)
 {
-	char line[TOKEN_MAX];
-	char *token = NULL;
+	CLEANUP(secret_freep)
+	char *line = ask_line(call, command_text_out(call), question, "--token-file FILE");
 
-	if (fgets(line, sizeof(line), in))
-		token = join_trim(line);
-	mem_wipe(line, sizeof(line));
-	return token;
+	return line ? join_trim(line) : NULL;
 }
 
-static char *join_ask(struct call *call)
+static char *join_ask_until_given(struct call *call)
 {
 	char *token = NULL;
 
 	do {
 		secret_free(token);
-		fprintf(command_text_out(call), "Paste the invitation here: ");
-		fflush(command_text_out(call));
-		token = join_read_line(call->in);
+		token = join_ask(call, "Paste the invitation here: ");
 	} while (token && !*token);
 	return token;
 }
@@ -72,11 +68,11 @@ static char *get_token(struct call *call, struct err *err)
 	if (path)
 		token = read_token_file(path, err);
 	else if (text_eq(given, "-"))
-		token = join_read_line(call->in);
+		token = join_ask(call, "");
 	else if (given)
 		token = join_trim(given);
 	else if (!optional)
-		token = join_ask(call);
+		token = join_ask_until_given(call);
 	if ((!token || !*token) && !optional && !err->text[0])
 		err_set(err, -1, "no invitation was given (collective invite NAME prints one)");
 	if (err->text[0]) {

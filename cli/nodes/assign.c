@@ -97,7 +97,8 @@ int assign_prompt(struct assignments *a, const char *name, struct call *call, st
 {
 	CLEANUP(freep) char *question = xasprintf("Enter value for %s: ", name);
 	CLEANUP(freep) char *again = xasprintf("Confirm value for %s: ", name);
-	char *value = ask_hidden_twice(call, question, again, "Values did not match.\n");
+	char *value =
+		ask_hidden_twice(call, question, again, "Values did not match.\n", "--environment");
 
 	if (!value)
 		return err_set(err, -ENODATA, "no value was given for %s", name);

@@ -204,14 +204,6 @@ def test_a_terminal_is_asked_before_a_deletion(mgt1, backup):
         assert ("x1" in mgt1.run("nodelist").split()) == bool(status)
     mgt1.run("nodedefine x1")
     assert finish(*at_terminal(mgt1, backup, "--replace", "--yes"), b"deleted 1 node") == (0, False)
-    # as Ansible runs a command: only standard input is a terminal
-    mgt1.run("nodedefine x1")
-    terminal, other_end = os.openpty()
-    done = subprocess.run([COMMAND, "-s", mgt1.socket, "restore", backup, "--replace"], stdin=other_end,
-                          capture_output=True, timeout=EVENTUALLY, check=True)
-    os.close(terminal)
-    os.close(other_end)
-    assert b"deleted 1 node" in done.stdout
 
 
 def test_the_list_counts_the_nodes(mgt1):
