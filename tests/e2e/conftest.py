@@ -5,6 +5,7 @@ found it. `each_etcd` and `shared_etcd` run their tests with both kinds of etcd.
 ready-made, with an external etcd and without confluent."""
 
 import collections
+import contextlib
 import os
 import shutil
 import signal
@@ -40,6 +41,10 @@ PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_cou
 # setting, and sometimes runs in a thread that may not change it.
 if threading.current_thread() is threading.main_thread():
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+# Behind sudo, the history would name the developer where tests expect root, and all commands would be of one session.
+with contextlib.suppress(OSError), open("/proc/self/loginuid", "wb", buffering=0) as login:
+    login.write(b"4294967295")
 
 
 def pytest_report_header():

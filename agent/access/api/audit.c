@@ -4,6 +4,8 @@
  *     audit: update /noderange/n[1:2]/power/state (state=off), asked by root (uid 0 pid 12 on mgt3)
  *     audit: delete /nodes/n1, asked by alice (uid 1000 pid 13), refused: Forbidden
  *
+ * Behind sudo the name is that of the person, and the uid is 0.
+ *
  * Changes are never left out. Refusals of other users than root are limited, because anybody can cause them.
  */
 #include "config.h"
@@ -286,7 +288,7 @@ static void audit_log(struct api_server *server, const struct api_peer *peer, co
 	if (confluent)
 		(void)!buf_str(&b, ", asked by confluent");
 	else
-		(void)!buf_printf(&b, ", asked by %s (%s)", peer->user, peer->name);
+		(void)!buf_printf(&b, ", asked by %s (%s)", api_peer_person(peer), peer->name);
 	if (peer->here)
 		(void)!buf_str(&b, " with --here");
 	if (outcome) {

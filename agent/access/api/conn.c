@@ -396,7 +396,7 @@ static void conn_handle_message(struct api_conn *conn, json *message)
 
 static void conn_pass_frame(struct api_conn *conn, const struct frame *frame)
 {
-	audit_passed(conn->peer.user, conn->peer.name, frame);
+	audit_passed(api_peer_person(&conn->peer), conn->peer.name, frame);
 	conn->current->hooks.frame(frame, conn->current->hooks_arg);
 }
 

@@ -26,6 +26,8 @@
 #define TIMEOUT	   (10 * USEC_PER_SEC)
 /* For a member of the read group without a role, who can go on without an answer. */
 #define READER_TIMEOUT USEC_PER_SEC
+/* Root has to get in while the name service hangs. The person behind sudo then keeps a number for a name. */
+#define PERSON_TIMEOUT USEC_PER_SEC
 #define RETRY	       (20 * USEC_PER_MSEC)
 /* The file is also read without a request, for the findings and because confluent's own writes may name a role of the site. */
 #define POLL (10 * USEC_PER_SEC)
@@ -379,6 +381,62 @@ struct login_lookup *login_look_up(
 	lookup->timer = loop_timer_new(logins->config.loop, "login", lookup_on_timer, lookup);
 	loop_timer_after(lookup->timer, 0);
 	return lookup;
+}
+
+/* ---- the person behind sudo ---- */
+
+static int person_run(void *data, struct err *err UNUSED)
+{
+	(void)!query_names(data);
+	return 0;
+}
+
+static void person_on_answer(int rc, const char *why UNUSED, void *arg)
+{
+	const struct query *q = arg;
+	struct login_lookup *lookup = q->lookup;
+
+	lookup->job = NULL;
+	if (rc == 0 && q->user)
+		snprintf(lookup->peer->person, sizeof(lookup->peer->person), "%s", q->user);
+	lookup_end(lookup, NULL);
+}
+
+static void person_on_timeout(void *arg)
+{
+	lookup_end(arg, NULL);
+}
+
+static struct login_lookup *person_look_up(
+	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg)
+{
+	struct login_lookup *lookup = xcalloc(1, sizeof(*lookup));
+	CLEANUP(freep) char *key = xasprintf("%lu person", (unsigned long)peer->login_uid);
+	struct worker *worker;
+
+	*lookup = (struct login_lookup){.logins = logins, .peer = peer, .done = done, .arg = arg};
+	lookup->timer = loop_timer_new(logins->config.loop, "login", person_on_timeout, lookup);
+	if (worker_pool_get(logins->workers, key, &worker, NULL) == 0) {
+		struct query *q = xcalloc(1, sizeof(*q));
+
+		*q = (struct query){.lookup = lookup, .uid = peer->login_uid, .depth = DEPTH_NAME};
+		lookup->job = worker_submit(worker, person_run, q, query_free, person_on_answer, q);
+	}
+	loop_timer_after(lookup->timer, lookup->job ? PERSON_TIMEOUT : 0);
+	return lookup;
+}
+
+bool login_is_needed(const struct api_peer *peer)
+{
+	return peer->access != API_FULL || peer->login_uid;
+}
+
+struct login_lookup *login_identify(
+	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg)
+{
+	if (peer->access == API_FULL)
+		return person_look_up(logins, peer, done, arg);
+	return login_look_up(logins, peer, done, arg);
 }
 
 /* ---- requests ---- */

@@ -48,6 +48,11 @@ typedef void login_fn(const char *error, void *arg);
  * starting. done is called once, from the loop, and the lookup is gone then. */
 struct login_lookup *login_look_up(
 	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg);
+/* True: a peer that has just connected has a role or a person to be looked up. */
+bool login_is_needed(const struct api_peer *peer);
+/* Does that, as login_look_up(). For root it only updates peer->person, takes a second at most, and never fails. */
+struct login_lookup *login_identify(
+	struct logins *logins, struct api_peer *peer, login_fn *done, void *arg);
 /* The result is for another member, where owning this server's folder gives no role. Call it at once. */
 void login_for_other_member(struct login_lookup *lookup);
 /* done is not called any more. NULL is fine. */

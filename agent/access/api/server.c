@@ -21,6 +21,7 @@
 
 #include "api/conn.h"
 #include "api/logins.h"
+#include "api/peer_login.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/loop.h"
@@ -162,9 +163,7 @@ int api_server_identify(
 	if (rc < 0)
 		return rc;
 	ret->uid = credentials.uid;
-	ret->session = credentials.pid > 0 ? getsid(credentials.pid) : 0;
-	if (ret->session < 0)
-		ret->session = 0;
+	ret->session = peer_login_session(credentials.pid);
 	ret->access = server_authorize(server, fd, &credentials);
 	snprintf(ret->name, sizeof(ret->name), "uid %lu pid %ld", (unsigned long)credentials.uid,
 		(long)credentials.pid);
@@ -178,7 +177,18 @@ int api_server_identify(
 	ret->bridge =
 		server->bridge_pid && credentials.pid && credentials.pid == *server->bridge_pid;
 	ret->login = (struct api_login){0};
+	/* Any process without a login uid can give itself one. So only root's counts, who could write the history anyway. */
+	ret->login_uid = credentials.uid == 0 && !ret->bridge ? peer_login_uid(credentials.pid) : 0;
+	*ret->person = '\0';
+	if (ret->login_uid)
+		snprintf(
+			ret->person, sizeof(ret->person), "uid %lu", (unsigned long)ret->login_uid);
 	return 0;
+}
+
+const char *api_peer_person(const struct api_peer *peer)
+{
+	return *peer->person ? peer->person : peer->user;
 }
 
 struct logins *api_server_logins(const struct api_server *server)
@@ -246,14 +256,14 @@ void api_server_take(
 {
 	struct arrival *arrival;
 
-	if (peer->access == API_FULL || !server->logins || !server_is_below_limit(server, peer)) {
+	if (!login_is_needed(peer) || !server->logins || !server_is_below_limit(server, peer)) {
 		server_admit(server, fd, peer, refusal);
 		return;
 	}
 	arrival = xcalloc(1, sizeof(*arrival));
 	*arrival = (struct arrival){
 		.server = server, .peer = *peer, .refusal = xstrdup_null(refusal), .fd = fd};
-	arrival->lookup = login_look_up(server->logins, &arrival->peer, arrival_on_login, arrival);
+	arrival->lookup = login_identify(server->logins, &arrival->peer, arrival_on_login, arrival);
 	list_add_tail(&server->arrivals, &arrival->link);
 	server_count(server, peer, 1);
 }

@@ -20,6 +20,7 @@
 #define API_SERVER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "base/err.h"
@@ -54,16 +55,21 @@ struct api_login {
 
 struct api_peer {
 	uid_t uid;
-	pid_t session; /* as of getsid(2); 0: unknown */
+	uid_t login_uid; /* of the person who has become root on this server; 0: none */
+	int64_t session; /* as of peer_login_session(), on the client's server; 0: unknown */
 	enum api_access access;
 	char name[API_PEER_NAME_MAX];  /* "uid 0 pid 12", "uid 0 pid 12 on mgt3" */
 	char user[API_USER_MAX + 1];   /* the login name; "uid 1000" if the account has none */
+	char person[API_USER_MAX + 1]; /* the same for that person, on any server; "": none */
 	char origin[NAME_MAX_LEN + 1]; /* the member where the client runs; "": this server */
 	struct api_login login;
 	bool bridge; /* it is the bridge of this server */
 	bool here;   /* it has come through the socket of `collective on --here` */
 	bool spare;  /* it is beyond the limit of connections */
 };
+
+/* Returns whom history and audit name: the person behind sudo or su, otherwise the user. It must decide no access. */
+const char *api_peer_person(const struct api_peer *peer);
 
 struct api_handlers {
 	/* {"collective":message} from a peer that may use this operation. An unknown operation must be answered

@@ -114,7 +114,7 @@ static struct trail *trail_new(
 
 	t->confluent = audit_is_confluent(&req->peer, req->message);
 	if (!t->confluent)
-		spec.actor = history_actor(req->peer.user, req->peer.origin, actor);
+		spec.actor = history_actor(api_peer_person(&req->peer), req->peer.origin, actor);
 	t->first = history_entry_new(&spec);
 	t->first->session = t->confluent ? 0 : req->peer.session;
 	t->objects = change->name ? change->list : HISTORY_NODES;

@@ -308,6 +308,10 @@ static void proxy_open(struct proxy *t)
 		json_set_str(subject, "user", t->peer.user);
 		json_set_str(subject, "usergroup", t->peer.login.group);
 	}
+	if (*t->peer.person)
+		json_set_str(subject, "person", t->peer.person);
+	if (t->peer.session)
+		json_set_i64(subject, "session", t->peer.session);
 	if (channel_open(&t->remote, t->owner->config.channel, t->member, subject, &remote_ops, t,
 		    &err) < 0)
 		proxy_refuse(t, err.text);
@@ -346,9 +350,9 @@ void proxies_connect(struct proxies *proxies, int fd, const char *member)
 	} else {
 		t = proxy_new(proxies, member, &peer, true);
 		t->fd = fd;
-		if (peer.access != API_FULL && api_server_logins(api)) {
+		if (login_is_needed(&peer) && api_server_logins(api)) {
 			t->lookup =
-				login_look_up(api_server_logins(api), &t->peer, proxy_on_login, t);
+				login_identify(api_server_logins(api), &t->peer, proxy_on_login, t);
 			login_for_other_member(t->lookup);
 		} else {
 			proxy_open(t);
@@ -363,20 +367,25 @@ static int proxy_parse(
 {
 	const char *user = json_text(json_get(subject, "user"));
 	const char *group = json_text(json_get(subject, "usergroup"));
+	const char *person = json_text(json_get(subject, "person"));
 	bool may_change, may_read = !json_get(subject, "role_uid");
 	int64_t uid;
 	int rc = subject_client(subject, member, ret->name, &may_change, err);
 
 	if (rc == 0)
 		rc = json_i64(subject, may_read ? "uid" : "role_uid", &uid, err);
+	if (rc == 0 && json_get(subject, "session"))
+		rc = json_i64(subject, "session", &ret->session, err);
 	if (rc < 0)
 		return rc;
 	ret->uid = (uid_t)uid;
+	ret->session = MAX(ret->session, 0);
 	ret->login = (struct api_login){.named = user != NULL};
 	if (user || uid == 0)
 		snprintf(ret->user, sizeof(ret->user), "%s", user ? user : "root");
 	else
 		snprintf(ret->user, sizeof(ret->user), "uid %lu", (unsigned long)ret->uid);
+	snprintf(ret->person, sizeof(ret->person), "%s", person ? person : "");
 	snprintf(ret->login.group, sizeof(ret->login.group), "%s", group ? group : "");
 	snprintf(ret->origin, sizeof(ret->origin), "%s", member);
 	ret->access = may_read ? API_READ : API_ROLE;

@@ -667,11 +667,11 @@ static void restore_audit(const struct restore *r)
 	const json *it;
 
 	json_foreach (it, restore_summary_lines(r->summary))
-		log_info(LOG_AUDIT, "restore (%s), asked by %s (%s)", json_text(it), peer->user,
-			peer->name);
+		log_info(LOG_AUDIT, "restore (%s), asked by %s (%s)", json_text(it),
+			api_peer_person(peer), peer->name);
 	json_foreach (it, restore_summary_lines(r->losses))
 		log_info(LOG_AUDIT, "restore (lost by %s), asked by %s (%s)", json_text(it),
-			peer->user, peer->name);
+			api_peer_person(peer), peer->name);
 }
 
 static void restore_answer_lines(

@@ -304,7 +304,7 @@ static void undo_begin_writing(struct command *cmd)
 
 	json_foreach (line, restore_summary_lines(u->summary))
 		log_info(LOG_AUDIT, "undo of %s (%s), asked by %s (%s)", subject, json_text(line),
-			peer->user, peer->name);
+			api_peer_person(peer), peer->name);
 	cmd->ends_with_client = cmd->endless = false;
 	undo_make_entry(cmd);
 	undo_write(cmd, plan_new_undo(u->undo));
@@ -582,11 +582,13 @@ static void undo_search(struct command *cmd, int64_t first, int64_t last)
 static int undo_choose_latest(struct command *cmd, struct err *err)
 {
 	const struct api_peer *peer = api_request_peer(cmd->req);
-	const struct undo_caller caller = {.user = peer->user,
+	struct undoing *u = cmd->work;
+	/* A client that asks its user makes a dry run, and then names the revision. */
+	const struct undo_caller caller = {.user = api_peer_person(peer),
 		.member = *peer->origin ? peer->origin : cmd->env->rt->identity->name,
 		.session = peer->session,
-		.now = clock_wall()};
-	struct undoing *u = cmd->work;
+		.now = clock_wall(),
+		.unseen = !u->dry_run};
 	CLEANUP(json_freep) json *candidates = json_new_array();
 	CLEANUP(freep) char *label = NULL;
 	int rc = undo_find_latest(cmd->env->parts->history, &caller, &label, candidates, err);

@@ -126,12 +126,21 @@ static int check_undoable(const struct history_entry *entry, struct err *err)
 
 /* ---- the latest command ---- */
 
-/* True: the user has typed it, and might want it back. No undo reaches behind a rescue or a migration anyway. */
-static bool is_typed_by(const struct history_entry *entry, const char *user)
+static bool is_of_session(const struct history_entry *entry, const struct undo_caller *caller)
 {
+	return caller->session && entry->session == caller->session &&
+	       text_eq(typed_on(entry), caller->member);
+}
+
+/* True: the caller has typed it, and might want it back. No undo reaches behind a rescue or a migration anyway. The session
+ * counts, too, because a person is named by a number while the name service hangs. */
+static bool is_typed_by(const struct history_entry *entry, const struct undo_caller *caller)
+{
+	const bool same_session = is_of_session(entry, caller);
+
 	switch (entry->kind) {
 	case HISTORY_CHANGED:
-		return !entry->undoes && text_eq(entry->actor, user);
+		return !entry->undoes && (same_session || text_eq(entry->actor, caller->user));
 	case HISTORY_RESTORED:
 	case HISTORY_DRAIN_ORDERED:
 	case HISTORY_DRAIN_ENDED:
@@ -143,13 +152,15 @@ static bool is_typed_by(const struct history_entry *entry, const char *user)
 	case HISTORY_INVITED:
 	case HISTORY_DELETED:
 	case HISTORY_REKEY_ORDERED:
-		return strncmp(entry->actor, user, HISTORY_ACTOR_MAX - 1) == 0;
+		return same_session ||
+		       strncmp(entry->actor, caller->user, HISTORY_ACTOR_MAX - 1) == 0;
 	default:
 		return false;
 	}
 }
 
-static const struct history_entry *latest_of(const struct history *history, const char *user)
+static const struct history_entry *latest_of(
+	const struct history *history, const struct undo_caller *caller)
 {
 	const struct history_entry *replacement = last_replacement(history);
 	const struct history_entry *entry, *latest = NULL;
@@ -158,7 +169,7 @@ static const struct history_entry *latest_of(const struct history *history, cons
 		/* A migration copies one folder after the other, so the revisions before it are in no order. */
 		const bool unordered = replacement && entry->revision <= replacement->revision;
 
-		if (is_typed_by(entry, user) &&
+		if (is_typed_by(entry, caller) &&
 			(!latest || entry->at > latest->at ||
 				(!unordered && entry->revision > latest->revision)))
 			latest = entry;
@@ -166,18 +177,12 @@ static const struct history_entry *latest_of(const struct history *history, cons
 	return latest;
 }
 
-static bool is_of_session(const struct history_entry *entry, const struct undo_caller *caller)
-{
-	return caller->session && entry->session == caller->session &&
-	       text_eq(typed_on(entry), caller->member);
-}
-
 /* True: several people may share the account, and the caller may well be the one who gave this earlier command. */
 static bool is_rival(const struct history_entry *entry, const struct history_entry *latest,
 	const struct undo_caller *caller)
 {
-	if (entry == latest || !is_typed_by(entry, caller->user) ||
-		entry->kind == HISTORY_INVITED || caller->now - entry->at > RECENT)
+	if (entry == latest || !is_typed_by(entry, caller) || entry->kind == HISTORY_INVITED ||
+		caller->now - entry->at > RECENT)
 		return false;
 	if (is_of_session(entry, caller) != is_of_session(latest, caller))
 		return is_of_session(entry, caller);
@@ -222,24 +227,25 @@ static void shortlist_add(
 int undo_find_latest(const struct history *history, const struct undo_caller *caller, char **ret,
 	json *candidates, struct err *err)
 {
-	const struct history_entry *latest = latest_of(history, caller->user);
+	const struct history_entry *latest = latest_of(history, caller);
 	const struct list *all = history_list(history);
 	struct shortlist c = {{latest}, 1};
-	bool uncertain;
+	bool foreign, uncertain;
 
 	if (!latest)
 		return err_set(err, -ENOENT,
 			"the history has no command of %s: name a revision; " SEE_HISTORY,
 			caller->user);
-	uncertain = !is_of_session(latest, caller) && may_lack_rivals(history, caller);
+	foreign = !is_of_session(latest, caller);
+	uncertain = foreign && (caller->unseen || may_lack_rivals(history, caller));
 	for (const struct list *at = all->prev; at != all; at = at->prev) {
 		const struct history_entry *entry =
 			list_entry(at, const struct history_entry, link);
 		const bool rival = is_rival(entry, latest, caller);
 
 		uncertain |= rival;
-		if (rival || (!is_undoable(latest) && is_undoable(entry) &&
-				     is_typed_by(entry, caller->user)))
+		if (rival ||
+			(!is_undoable(latest) && is_undoable(entry) && is_typed_by(entry, caller)))
 			shortlist_add(&c, entry, caller);
 	}
 	if (!uncertain && is_undoable(latest)) {
@@ -253,6 +259,11 @@ int undo_find_latest(const struct history *history, const struct undo_caller *ca
 	}
 	if (!is_undoable(latest))
 		return check_undoable(latest, err);
+	if (foreign && caller->unseen)
+		return err_set(err, -ENOTUNIQ,
+			"the latest command of %s is from another login session, and may not be "
+			"yours: name a revision; " SEE_HISTORY,
+			caller->user);
 	return err_set(err, -ENOTUNIQ,
 		"the latest command of %s may not be yours: name a revision; " SEE_HISTORY,
 		caller->user);

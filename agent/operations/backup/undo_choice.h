@@ -26,6 +26,7 @@ struct undo_caller {
 	const char *member; /* where the command was typed */
 	int64_t session;    /* 0: unknown */
 	usec_t now;	    /* since 1970 */
+	bool unseen;	    /* the command will be undone before anybody has seen which one it is */
 };
 
 struct undo_choice {
@@ -42,7 +43,8 @@ struct undo_choice {
 };
 
 /* Finds the label of the caller's latest command; the caller frees it. -ENOENT: there is none. -ENOTUNIQ: it is uncertain which
- * one is meant, and -EOPNOTSUPP: it can't be undone. With these two, `candidates` gets entries as of undo_entry_to_json(). */
+ * one is meant, or it is `unseen` and of another session. -EOPNOTSUPP: it can't be undone. With these two, `candidates` gets
+ * entries as of undo_entry_to_json(). */
 int undo_find_latest(const struct history *history, const struct undo_caller *caller, char **ret,
 	json *candidates, struct err *err) MUST_CHECK;
 

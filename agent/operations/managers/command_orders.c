@@ -37,7 +37,7 @@ const char *command_actor(const struct command *cmd, char ret[HISTORY_WHO_MAX])
 {
 	const struct api_peer *peer = api_request_peer(cmd->req);
 
-	return history_actor(peer->user, peer->origin, ret);
+	return history_actor(api_peer_person(peer), peer->origin, ret);
 }
 
 struct history_entry *command_entry(
@@ -105,7 +105,8 @@ static void sign_order(const struct command *cmd, const char *reason, struct ord
 	order->at = clock_wall();
 	snprintf(order->by, sizeof(order->by), "%s",
 		*peer->origin ? peer->origin : cmd->env->rt->identity->name);
-	snprintf(order->actor, sizeof(order->actor), "%.*s", ORDERS_ACTOR_MAX - 1, peer->user);
+	snprintf(order->actor, sizeof(order->actor), "%.*s", ORDERS_ACTOR_MAX - 1,
+		api_peer_person(peer));
 	snprintf(order->reason, sizeof(order->reason), "%s", reason ? reason : "");
 }
 

@@ -164,8 +164,8 @@ static void rescue_begin(struct command *cmd)
 	struct err err = {""};
 
 	/* The record of a rescue has no room for a long name of a member. */
-	if (strlen(history_actor(peer->user, peer->origin, actor)) >= HISTORY_ACTOR_MAX)
-		history_actor(peer->user, "", actor);
+	if (strlen(history_actor(api_peer_person(peer), peer->origin, actor)) >= HISTORY_ACTOR_MAX)
+		history_actor(api_peer_person(peer), "", actor);
 	order->begun = true;
 	if ((order->file && builtin_etcd_can_restore(cmd->env->etcd, &err) < 0) ||
 		builtin_etcd_rescue(cmd->env->etcd, order->file, actor, rescue_on_done, cmd, &err) <

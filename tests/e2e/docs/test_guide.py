@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from harness.base.terminal import answered
 from harness.base.wait import wait_until
 from harness.confluent.real import BMC_PASSWORD
 from harness.deployment.installer import together
@@ -86,7 +87,8 @@ def test_backups(reader):
     reader.type(blocks("Keep the site in git", "automation.md")[0][0])
     drift, replace = blocks("Keep the site in git", "automation.md")[2]
     snapshot = re.search(r"\S+-manual", reader.type("[root@mgt3]# collective snapshot --list"))[0]
-    for remedy in ("[root@mgt2]# collective undo", f"[root@mgt3]# collective restore {snapshot} --only n9",
+    for remedy in ("[root@mgt2]# " + answered("collective undo"),
+                   f"[root@mgt3]# collective restore {snapshot} --only n9",
                    "echo password | collective restore /root/backup-monday --only n9 -p -", replace):
         reader.type("noderemove n9")
         reader.type(drift, (3,))

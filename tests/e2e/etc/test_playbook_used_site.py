@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from harness.base.terminal import answered
 from harness.base.wait import wait_until
 from harness.confluent.real import BMC_PASSWORD, BMC_USER
 from harness.deployment.real_nodes import Cluster
@@ -52,7 +53,7 @@ def test_mistakes_are_reported_until_their_remedy(room):
     wait_said(mgt3, "status", "mgt1: 10 of 11 consoles are not connected: dark[1:10]")
     wait_said(mgt3, "status", "mgt2: 2 of 3 consoles are not connected: dead[1:2]")
     assert "warning: " in mgt1.terminal("nodegroupattrib ipmi collective.managercandidates=mgt1,mtg2").lower()
-    mgt1.type("collective undo")
+    mgt1.type(answered("collective undo"))
 
     mgt1.type("nodeattrib good2 secret.hardwaremanagementpassword=mistyped")
     mgt1.type(f"nodeattrib good1 secret.hardwaremanagementpassword={BMC_PASSWORD}")
@@ -67,7 +68,7 @@ def test_mistakes_are_reported_until_their_remedy(room):
         wait_said(mgt3, "status", text, False)
     print(mgt3.login("collective status")[1])
 
-    mgt1.type("nodedeploy n2 -n el -p && collective undo")
+    mgt1.type("nodedeploy n2 -n el -p && " + answered("collective undo"))
     assert "pending: image" in mgt1.type("nodedeploy n2")
 
     hook, install = blocks("Names of BMCs", "hardware.md")

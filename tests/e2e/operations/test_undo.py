@@ -56,7 +56,12 @@ def keys(site):
 
 
 def undo(site, *arguments, rc=0):
-    """On another member than the one that takes the commands; then that one catches up."""
+    """On another member than the one that takes the commands; then that one catches up. Without a terminal,
+    that member wants a revision, so it gets the one that a dry run chooses."""
+    if all(word == "--json" for word in arguments):
+        chosen = site.agents[-1].collective("undo", "--dry-run", "--json")
+        if chosen.rc != 1:
+            arguments += (json.loads(chosen.out)["command"]["label"],)
     answer = collective(site.agents[-1], "undo", *arguments, rc=rc)
     site.agents[0].knows(int(site.agents[-1].raw_show(True)["database"]["revision"]))
     return answer

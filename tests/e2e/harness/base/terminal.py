@@ -3,6 +3,7 @@
 import os
 import pty
 import select
+import shlex
 import termios
 import time
 
@@ -19,6 +20,11 @@ def on_terminal(program, argv, env):
         finally:
             os._exit(127)
     return pid, terminal
+
+
+def answered(line):
+    """A shell line that runs this one on a terminal, and says yes to its question."""
+    return f"echo y | script -qec {shlex.quote(line)} /dev/null"
 
 
 def echoes(terminal):

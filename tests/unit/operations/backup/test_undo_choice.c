@@ -76,7 +76,12 @@ static const struct {
 };
 /* clang-format on */
 
-static const struct undo_caller caller = {"root", "mgt1", 7, NOW};
+static struct undo_caller caller;
+
+static void set_caller(void)
+{
+	caller = (struct undo_caller){"root", "mgt1", 7, NOW};
+}
 
 static void add(struct history *history, const struct made *made)
 {
@@ -134,6 +139,42 @@ START_TEST(each_argument_names_its_command)
 		add(history, made);
 	ck_assert_int_eq(choose(history, rows[_i].label, &result), rows[_i].rc);
 	ck_assert_str_eq(buf_cstr(&result), rows[_i].result);
+	history_free(history);
+}
+END_TEST
+
+/* clang-format off */
+static const struct {
+	struct made entries[3];
+	int64_t session; /* of the caller */
+	int rc;
+	const char *result;
+} unseen[] = {
+	{{{10, EDIT, "root", "mgt1", 7}}, 7, 0, "10"},
+	{{{10, EDIT, "root", "mgt1", 8}, {11, EDIT, "root", "mgt1", 7}}, 7, 0, "11"},
+	{{{10, EDIT, "root:mgt1", "mgt2", 7}}, 7, 0, "10"},
+	{{{10, EDIT, "root", "mgt1", 7}, {11, EDIT, "alice", "mgt1", 8}}, 7, 0, "10"},
+	{{{10, EDIT, "root", "mgt1", 8}}, 7, -ENOTUNIQ, "10"},
+	{{{10, EDIT, "root", "mgt2", 7}}, 7, -ENOTUNIQ, "10"},
+	{{{10, EDIT, "root", "mgt1", 7}, {11, EDIT, "root", "mgt1", 8}}, 7, -ENOTUNIQ, "11 10"},
+	/* The name service did not answer for the second command. */
+	{{{10, EDIT, "root", "mgt1", 7}, {11, EDIT, "uid 1000", "mgt1", 7}}, 7, 0, "11"},
+	/* Two unknown sessions are not the same one. */
+	{{{10, EDIT, "root", "mgt1", 0}}, 0, -ENOTUNIQ, "10"},
+};
+/* clang-format on */
+
+START_TEST(without_a_question_only_the_own_session_counts)
+{
+	CLEANUP(buf_done) struct buf result = BUF_INIT(100);
+	struct history *history = history_new();
+
+	caller.unseen = true;
+	caller.session = unseen[_i].session;
+	for (const struct made *made = unseen[_i].entries; made->revision; made++)
+		add(history, made);
+	ck_assert_int_eq(choose(history, NULL, &result), unseen[_i].rc);
+	ck_assert_str_eq(buf_cstr(&result), unseen[_i].result);
 	history_free(history);
 }
 END_TEST
@@ -219,6 +260,9 @@ static Suite *suite(void)
 	Suite *s = suite_create("undo_choice");
 	TCase *t = tcase_create("undo_choice");
 
+	tcase_add_checked_fixture(t, set_caller, NULL);
+	tcase_add_loop_test(
+		t, without_a_question_only_the_own_session_counts, 0, (int)ARRAY_SIZE(unseen));
 	tcase_add_loop_test(t, each_argument_names_its_command, 0, (int)ARRAY_SIZE(rows));
 	tcase_add_loop_test(t, a_loop_elsewhere_may_hide_the_command_of_the_caller, 0, 2);
 	tcase_add_loop_test(
