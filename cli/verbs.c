@@ -433,7 +433,7 @@ const struct verb verbs[] = {
 		.group = GROUP_REPAIR,
 		.args = "[REVISION | FIRST-LAST]",
 		.max = 1,
-		.help = "Take back a command that changed nodes or groups",
+		.help = "Take back a restore, or a command that changed nodes or groups",
 		.details = "REVISION is one that collective history --changes shows, and FIRST-LAST a range of them; the default is your latest command",
 		.options =
 			{
@@ -464,9 +464,9 @@ const struct verb verbs[] = {
 				{0, "only", OPTION_VALUE, "NODERANGE",
 					.help = "Restore only these nodes from the backup, and any of their groups that are missing"},
 				{0, "keep-managers",
-					.help = "Keep collective.manager and the deployment state of existing nodes"},
+					.help = "Keep collective.manager of existing nodes"},
 				{'y', "yes",
-					.help = "Do not ask before deleting, arming nodes, or going on without an undo copy"},
+					.help = "Do not ask before deleting, or going on without a copy of the former values"},
 				{0, "without-secrets",
 					.help = "Omit secrets and hashes that can't be decrypted or were redacted"},
 				{0, "keys", OPTION_VALUE, "FILE",

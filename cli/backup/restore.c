@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -22,9 +21,8 @@
 #include "cli/frame/client.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/rows.h"
+#include "plan/comeback.h"
 #include "wire/json.h"
-
-#define DISARM " (to disarm: nodedeploy -c NODERANGE)"
 
 enum source { SOURCE_DUMP, SOURCE_FILE, SOURCE_LISTED };
 
@@ -32,14 +30,22 @@ static void restore_print_effects(FILE *out, const json *answer, bool preview)
 {
 	if (!preview)
 		output_print_lines(out, "Changed: ", json_at(answer, "effects"), "");
-	output_print_lines(out, "", json_at(answer, "locked"), "");
-	output_print_lines(out, "Warning: ", json_at(answer, "armed"),
-		preview ? " by this restore (--keep-managers keeps the deployment state)" : DISARM);
-	output_print_lines(out, "Warning: ", json_at(answer, "created_armed"),
-		preview ? " by this restore" : DISARM);
+	output_print_lines(out, preview ? "Would not restore " : "Not restored for ",
+		json_at(answer, "kept"), "");
+	output_print_lines(out, COMEBACK_COMMAND_INTRO, json_at(answer, "deploy"), "");
 	output_print_lines(out,
 		preview ? "Secrets that would be lost by " : "Warning: secrets were lost by ",
 		json_at(answer, "lost_secrets"), "");
+}
+
+/* Returns the command, which the caller frees. NULL: nothing was changed, or the collective was empty. */
+static char *restore_way_back(const json *answer)
+{
+	const char *revision = json_text(json_at(answer, "undo"));
+
+	if (!revision || !json_at(answer, "effects"))
+		return NULL;
+	return xasprintf("collective undo %s", revision);
 }
 
 static int restore_print(const struct restore_upload *upload, const json *answer)
@@ -50,11 +56,14 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	bool drift = json_count(json_at(result, "changes")) > 0;
 	bool changed =
 		!upload->preview; /* an older agent does not say it, and writes all secrets again */
+	CLEANUP(freep) char *undo = restore_way_back(answer);
 	const char *status = NULL;
 	int64_t left_out = answer_count(answer, "left_out");
 
 	if (!upload->preview && answer_needs(call, answer, "status", &status) != CLI_OK)
 		return CLI_FAILED;
+	if (undo)
+		output_line(call->err, "To undo this restore: %s", undo);
 	output_print_lines(call->err, "", json_at(answer, "notes"), "");
 	if (json_text(json_at(answer, "other_uuid")))
 		output_line(call->err,
@@ -67,8 +76,8 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	if (!upload->preview)
 		restore_print_effects(call->err, answer, false);
 	if (call_option(call, "json")) {
-		static const char *const lists[] = {
-			"effects", "armed", "created_armed", "locked", "lost_secrets"};
+		static const char *const copied[] = {
+			"effects", "kept", "deploy", "lost_secrets", "copy"};
 		struct rows rows;
 
 		(void)!json_bool(answer, "changed", &changed, NULL);
@@ -76,12 +85,11 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 			json_set_str(result, "status", status);
 		json_set_number(result, "left_out", left_out);
 		json_set_bool(result, "changed", changed);
-		for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-			if (json_at(answer, lists[i]))
-				json_set(result, lists[i], json_clone(json_at(answer, lists[i])));
+		for (size_t i = 0; i < ARRAY_SIZE(copied); i++) {
+			if (json_at(answer, copied[i]))
+				json_set(result, copied[i], json_clone(json_at(answer, copied[i])));
 		}
-		if (json_at(answer, "undo"))
-			json_set_str(result, "undo", answer_text(answer, "undo"));
+		json_set_str(result, "undo", undo);
 		rows_begin(&rows, call, NULL);
 		rows_end(&rows, result);
 	} else if (upload->preview) {
@@ -136,56 +144,34 @@ static FILE *restore_asks_at(struct call *call)
 	return call_option(call, "yes") ? NULL : ask_terminal(call);
 }
 
-static bool restore_arms(const json *answer)
-{
-	return json_at(answer, "armed") || json_at(answer, "created_armed");
-}
-
-/* The way back is printed before anything is written, because an interrupted restore needs it most. */
-static int restore_send_undoably(
+/* The agent overwrites nothing before the former values are saved. */
+static int restore_send_after_copy(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_answer)
 {
 	struct call *call = upload->call;
 	FILE *terminal = restore_asks_at(call);
-	CLEANUP(freep) char *undo = NULL;
-	/* With --replace, restore_confirm() has asked already. */
-	const bool asks = terminal && !upload->preview && !call_option(call, "replace");
+	CLEANUP(freep) char *copy = NULL;
 	const char *folder;
 	int status;
 
 	upload->offers_copy = !upload->preview;
-	upload->asks = asks;
 	status = restore_send(upload, source, name, ret_answer);
-	upload->offers_copy = upload->asks = false;
+	upload->offers_copy = false;
 	folder = json_text(json_at(*ret_answer, "needs_copy"));
-	if (status != CLI_OK || (!folder && !json_at(*ret_answer, "needs_consent")))
+	if (status != CLI_OK || !folder)
 		return status;
-	if (asks && restore_arms(*ret_answer)) {
-		restore_print_effects(terminal, *ret_answer, true);
-		if (!ask_continue(call, terminal))
-			return CLI_FAILED;
-	}
-	if (folder)
-		undo = restore_copy_make(upload, folder, json_at(*ret_answer, "copy_nodes"));
+	copy = restore_copy_make(call, folder, json_at(*ret_answer, "copy_nodes"));
 	/* A full disk must not prevent a repair, but whoever overwrites the whole site at a terminal gets the choice. */
-	if (undo) {
-		output_line(call->err, "To undo this restore: %s", undo);
-		/* A script gets no further line. */
-		if (!upload->only && isatty(fileno(call->err)))
-			fputs("To undo it that way deletes and overwrites later changes, too: try "
-			      "--dry-run first\n",
-				call->err);
-	} else if (folder && terminal && !upload->only && !ask_continue(call, terminal)) {
+	if (!copy && terminal && !upload->only && !ask_continue(call, terminal))
 		return CLI_FAILED;
-	}
 	json_free(TAKE(*ret_answer));
 	status = restore_send(upload, source, name, ret_answer);
-	if (status == CLI_OK && undo)
-		json_set_str(*ret_answer, "undo", undo);
+	if (status == CLI_OK)
+		json_set_str(*ret_answer, "copy", copy);
 	return status;
 }
 
-/* Asks if the restore would delete an object or a secret, or arm a node. *ret_preview stays NULL with an older agent. */
+/* Asks if the restore would delete an object or a secret. *ret_preview stays NULL with an older agent. */
 static int restore_confirm(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_preview)
 {
@@ -202,7 +188,7 @@ static int restore_confirm(
 	if (status == CLI_OK) {
 		*ret_preview = restore_preview(upload->changes);
 		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0 &&
-			!json_at(answer, "lost_secrets") && !restore_arms(answer))
+			!json_at(answer, "lost_secrets"))
 			return CLI_OK;
 		output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
 		restore_print_changes(terminal, *ret_preview, true);
@@ -227,7 +213,7 @@ static int restore_run(
 		status = restore_confirm(upload, source, name, &preview);
 	upload->deletes = json_at(preview, "deletes");
 	if (status == CLI_OK)
-		status = restore_send_undoably(upload, source, name, ret_answer);
+		status = restore_send_after_copy(upload, source, name, ret_answer);
 	upload->deletes = NULL;
 	if (upload->older)
 		return command_failed(call,

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "cli/backup/dump_files.h"
 #include "cli/frame/commands.h"
-#include "expression/attribute.h"
 #include "plan/backup_edit.h"
 #include "wire/json_lines.h"
 
@@ -144,21 +143,6 @@ int restore_config_check_complete(const struct restore_files *f, struct err *err
 				sections[i], sections[i]);
 	}
 	return 0;
-}
-
-bool restore_config_has_state(const struct restore_files *f)
-{
-	const json *section, *object, *it;
-
-	json_foreach (section, f->main) {
-		json_foreach (object, section) {
-			json_foreach (it, object) {
-				if (json_name(it) && attribute_is_state(json_name(it)))
-					return true;
-			}
-		}
-	}
-	return false;
 }
 
 /* Returns the attribute that the problem names first, or else the object. */

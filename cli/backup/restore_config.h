@@ -16,8 +16,6 @@ int restore_config_check(struct restore_files *f, struct err *err) MUST_CHECK;
 /* -EINVAL: a section is missing, so --replace would delete all that belongs there. A file that is not strict
  * needs only "nodes", unless it has an unknown section, which may be the missing one. */
 int restore_config_check_complete(const struct restore_files *f, struct err *err) MUST_CHECK;
-/* True: somebody has added a manager or the state of a deployment to the file. */
-bool restore_config_has_state(const struct restore_files *f);
 /* Prints a problem of any backup, such as "node n1: …". One in a dump of the configuration gets its line. */
 void restore_config_print_problem(const struct restore_files *f, FILE *out, const char *problem);
 

@@ -14,11 +14,10 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "cli/backup/backup.h"
-#include "cli/backup/restore_config.h"
+#include "cli/backup/restore_files.h"
 #include "cli/frame/commands.h"
 
-#define FOLDER "before-restore"
-#define KEPT   10
+#define KEPT 10
 
 /* Makes a folder whose name is the time in UTC. The caller frees *ret, also after an error. */
 static int copy_make_folder(const char *parent, char **ret, struct err *err)
@@ -38,7 +37,7 @@ static int copy_make_folder(const char *parent, char **ret, struct err *err)
 }
 
 /* Reads the files back for a dry run. A secret that can't be decrypted is no error: the restore may be its remedy. */
-static int copy_verify(struct call *call, const char *folder, bool *ret_lacks_secrets)
+static int copy_verify(struct call *call, const char *folder)
 {
 	CLEANUP(restore_files_done) struct restore_files files = {NULL};
 	CLEANUP(restore_upload_done)
@@ -54,10 +53,7 @@ static int copy_verify(struct call *call, const char *folder, bool *ret_lacks_se
 		return command_failed(call, err.text);
 	if (files.partial)
 		upload.mode = "merge";
-	if (restore_upload(&upload, &answer) != CLI_OK)
-		return CLI_FAILED;
-	*ret_lacks_secrets = answer_count(answer, "left_out") > 0;
-	return CLI_OK;
+	return restore_upload(&upload, &answer);
 }
 
 static int copy_is_ours(const struct dirent *entry)
@@ -85,39 +81,23 @@ static void copy_prune(const char *parent, const char *made, const char *source)
 	}
 }
 
-/* If the restore leaves managers and deployments alone, so must the way back. */
-static char *copy_command(
-	const struct restore_upload *restore, const char *folder, bool partial, bool lacks_secrets)
+char *restore_copy_make(struct call *call, const char *state_dir, const json *nodes)
 {
-	const char *quote = strchr(folder, ' ') ? "'" : "";
-	bool keeps = restore->keep_managers || restore->files->view ||
-		     (restore->files->config && !restore_config_has_state(restore->files));
-
-	return xasprintf("collective restore %s%s%s %s%s%s", quote, folder, quote,
-		partial ? "--merge" : "--replace", keeps ? " --keep-managers" : "",
-		lacks_secrets ? " --without-secrets" : "");
-}
-
-char *restore_copy_make(
-	const struct restore_upload *restore, const char *state_dir, const json *nodes)
-{
-	struct call *call = restore->call;
-	CLEANUP(freep) char *parent = file_join(state_dir, FOLDER);
+	CLEANUP(freep) char *parent = file_join(state_dir, RESTORE_COPIES);
 	CLEANUP(freep) char *folder = NULL;
-	bool lacks_secrets = false;
 	struct err err;
 
 	if (copy_make_folder(parent, &folder, &err) < 0) {
 		command_failed(call, err.text);
 	} else if (dump_before_restore(call, folder, nodes) != CLI_OK ||
-		   copy_verify(call, folder, &lacks_secrets) != CLI_OK) {
+		   copy_verify(call, folder) != CLI_OK) {
 		(void)!file_remove_folder(folder, NULL);
 	} else {
 		copy_prune(parent, folder, call->args[0]);
-		return copy_command(restore, folder, nodes != NULL, lacks_secrets);
+		return TAKE(folder);
 	}
 	output_line(call->err,
-		"Warning: there is no copy to undo this restore, because it could not be saved in "
+		"Warning: there is no copy of the former values, because it could not be saved in "
 		"%s",
 		parent);
 	return NULL;

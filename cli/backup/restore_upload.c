@@ -146,8 +146,6 @@ static json *upload_first_step(struct restore_upload *u, const char *name)
 		json_set_bool(request, "confluent", true);
 	if (u->dry_run)
 		json_set_bool(request, "dry_run", true);
-	if (u->asks)
-		json_set_bool(request, "asks", true);
 	if (u->offers_copy)
 		json_set_bool(request, "offers_copy", true);
 	if (json_at(u->files->globals, DUMP_EXACT))
@@ -398,7 +396,9 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 		answer = TAKE(u->answer);
 	}
 	if (!u->preview && (rc == -ETIMEDOUT || rc == -ECONNRESET || (rc < 0 && u->session)))
-		err_wrap(&err, 0, "the outcome of the restore is not known");
+		err_wrap(&err, 0,
+			"the outcome of the restore is not known (see collective history "
+			"--changes)");
 	if (rc < 0)
 		return command_failed(u->call, err.text);
 	command_check_paused(u->call, u->call->err, answer);

@@ -19,7 +19,6 @@ struct restore_upload {
 	const char *mode; /* "empty", "merge", "replace" or "add" */
 	bool without_secrets;
 	bool dry_run;
-	bool asks;	  /* the agent answers "needs_consent" instead of arming a node */
 	bool offers_copy; /* the agent answers "needs_copy" instead of overwriting or deleting */
 	bool offline;	  /* a dry run without the agent, as if the collective had no nodes */
 	bool may_refuse;  /* an answer with "problems" is returned, not printed */

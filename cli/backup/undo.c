@@ -8,11 +8,13 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/backup/restore_copy.h"
 #include "cli/backup/restore_preview.h"
 #include "cli/backup/snapshot.h"
 #include "cli/frame/ask.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/rows.h"
+#include "plan/comeback.h"
 
 #define EXIT_PARTIAL 4
 
@@ -48,6 +50,11 @@ static void undo_print_snapshot(struct call *call, const char *revision, const j
 	int64_t number;
 	double at;
 
+	if (json_at(gone, "copy_on"))
+		output_line(call->err,
+			"If that restore has overwritten anything, its copy is in " RESTORE_COPIES
+			" of paths.state_dir on %s",
+			answer_shown(gone, "copy_on"));
 	if (json_number(gone, "at", &at, NULL) == 0)
 		name = snapshot_newest_before(call, "at", (int64_t)at);
 	else if (json_i64(gone, "revision", &number, NULL) == 0 ||
@@ -130,15 +137,9 @@ static void undo_print_json(struct call *call, const json *result)
 
 static void undo_print_kept(FILE *out, const json *answer, bool preview)
 {
-	const json *lines = json_at(answer, "deploy");
-	const char *effect = "To boot or install the former profile at the next network boot: ";
-
-	/* The lines of an agent of 0.7.0 act at once. */
-	if (json_first(lines) && text_starts(json_text(json_first(lines)), "nodedeploy "))
-		effect = "To reboot these nodes now, and deploy the former profile: ";
 	output_print_lines(
 		out, preview ? "Would not undo " : "Not undone for ", json_at(answer, "kept"), "");
-	output_print_lines(out, effect, lines, "");
+	output_print_lines(out, COMEBACK_COMMAND_INTRO, json_at(answer, "deploy"), "");
 }
 
 static int undo_dry_run(struct call *call, const char *revision)

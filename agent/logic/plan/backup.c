@@ -19,6 +19,7 @@
 #include "expression/attribute.h"
 #include "expression/expression.h"
 #include "model/db.h"
+#include "model/deployment.h"
 #include "model/keys.h"
 #include "noderange/noderange_progress.h"
 #include "plan/backup_deployment.h"
@@ -33,6 +34,7 @@ enum backup_phase {
 	BACKUP_NODES,
 	BACKUP_NUMBERS,
 	BACKUP_OTHERS,
+	BACKUP_STATE,
 	BACKUP_PREVIEW,
 	BACKUP_CHECKED,
 };
@@ -47,7 +49,7 @@ struct backup {
 	struct backup_options options;
 	struct backup_objects groups, nodes;
 	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
-	bool of_node, verbatim;
+	bool of_node, verbatim, has_deployments;
 	size_t list_len; /* of the present node's groups, with commas */
 	char *about;	 /* "node n1", for problems */
 	uint64_t bytes;
@@ -113,7 +115,10 @@ static void backup_object_done(struct backup_object *object)
 {
 	for (size_t i = 0; i < object->n; i++)
 		backup_value_done(&object->values[i]);
+	for (size_t i = 0; i < object->n_state; i++)
+		backup_value_done(&object->state[i]);
 	free(object->values);
+	free(object->state);
 	free(object->name);
 	plan_names_done(&object->groups);
 }
@@ -339,6 +344,8 @@ static void backup_keep(struct backup *backup, const struct attribute *attribute
 
 	if (!backup_grow(backup, len))
 		return;
+	if (len && (text_eq(name, DEPLOYMENT_PENDING) || text_eq(name, APIKEY_ARMED)))
+		backup->has_deployments = true;
 	object->values = xgrow(object->values, object->n, sizeof(*object->values));
 	object->values[object->n++] = (struct backup_value){
 		.attribute = attribute,
@@ -537,30 +544,59 @@ const struct backup_object *backup_find_written(
 	return object && !object->existing ? object : NULL;
 }
 
-void backup_override(struct backup_object *object, const char *name, const char *text)
+void backup_set_state_apart(struct backup_object *object)
 {
-	const struct backup_value *former = backup_find_value(object, name);
+	size_t n = 0;
+
+	for (size_t i = 0; i < object->n; i++) {
+		struct backup_value *value = &object->values[i];
+
+		if (!comeback_is_state(value->name)) {
+			object->values[n++] = *value;
+		} else if (object->apart) {
+			backup_value_done(value);
+		} else {
+			object->state = xgrow(object->state, object->n_state, sizeof(*value));
+			object->state[object->n_state++] = *value;
+		}
+	}
+	object->n = n;
+	object->apart = true;
+}
+
+void backup_set_value(struct backup_object *object, const struct backup_value *value)
+{
+	const struct backup_value *former = backup_find_value(object, value->name);
 	size_t i = former ? (size_t)(former - object->values) : object->n;
 
 	if (former) {
 		backup_value_done(&object->values[i]);
 	} else {
-		object->values = xgrow(object->values, object->n, sizeof(*object->values));
-		object->n++;
+		/* The array may have shrunk, so its size says nothing about its room. */
+		object->values = xrealloc(object->values, ++object->n, sizeof(*value));
 	}
-	object->values[i] = (struct backup_value){
+	object->values[i] = *value;
+	object->values[i].name = xstrdup(value->name);
+	object->values[i].text = xstrdup(value->text);
+	qsort(object->values, object->n, sizeof(*object->values), backup_compare_values);
+}
+
+void backup_override(struct backup_object *object, const char *name, const char *text)
+{
+	const struct backup_value value = {
 		.attribute = attribute_find(name),
-		.name = xstrdup(name),
-		.text = xstrdup(text),
+		.name = (char *)name,
+		.text = (char *)text,
 		.len = strlen(text),
 		.protection = PLAN_CLEAR_TEXT,
 	};
-	qsort(object->values, object->n, sizeof(*object->values), backup_compare_values);
+
+	backup_set_value(object, &value);
 }
 
 bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed)
 {
-	return backup->options.same_secret(key, sealed, "", backup->options.arg);
+	return backup->options.same_secret(key, sealed, "", backup->options.site);
 }
 
 bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
@@ -569,9 +605,11 @@ bool backup_deletes(const struct backup *backup, const struct backup_object *obj
 	if (backup_find_value(object, name) || text_eq(name, node ? "groups" : "noderange") ||
 		(node && text_eq(name, BACKUP_INDEX)))
 		return false;
-	if (object->partial || (backup->options.keep_state && attribute_is_state(name)))
+	if (object->partial)
 		return false;
-	if (object->locked && backup_is_deployment_state(name))
+	/* A group with a noderange can't have attributes. Its former nodes get the state themselves. */
+	if (!object->dynamic && (comeback_is_state(name) || (backup->options.keep_managers &&
+								    text_eq(name, DB_MANAGER))))
 		return false;
 	return !backup->options.config || attribute_is_config(name);
 }
@@ -599,6 +637,16 @@ size_t backup_notes(const struct backup *backup, const char *const **ret)
 enum backup_mode backup_mode(const struct backup *backup)
 {
 	return backup->mode;
+}
+
+const struct backup_options *backup_options(const struct backup *backup)
+{
+	return &backup->options;
+}
+
+bool backup_has_deployments(const struct backup *backup)
+{
+	return backup->has_deployments && backup->mode != BACKUP_ADD;
 }
 
 const struct backup_objects *backup_objects(const struct backup *backup, bool node)
@@ -828,7 +876,7 @@ static bool fill_inherits(const struct backup *backup, const struct db *db, cons
 		CLEANUP(freep) char *key = xasprintf(KEY_GROUPS "%s/%s", group, value->name);
 
 		return backup->options.same_secret(
-			key, inherited.text, value->text, backup->options.arg);
+			key, inherited.text, value->text, backup->options.site);
 	}
 	if (!db_node_find(flat, object->name, &node) || !db_node_own(flat, node, value->name, &own))
 		return false;
@@ -1154,20 +1202,11 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
 						  : "");
 }
 
-/* For an object that exists. One that does not has no state to keep, and gets that of the backup. */
-static void backup_keep_state(const struct backup *backup, const struct db *db,
-	struct backup_object *object, bool node, uint32_t number)
+/* For an object that exists. One that does not has no manager to keep, and gets that of the backup. */
+static void backup_keep_manager(const struct backup *backup, struct backup_object *object)
 {
-	/* The check begins again with another database, and must not drop what the lock has added. */
-	if (object->locked)
-		return;
-	for (size_t i = 0; i < object->n && backup->options.keep_state; i++)
-		object->values[i].keep |= attribute_is_state(object->values[i].name);
-	/* A group with a noderange can't have attributes. Its former nodes get the lock themselves. */
-	if (object->dynamic)
-		return;
-	if (backup_respect_lock(backup, db, object, node, number) && backup->options.locked)
-		backup->options.locked(node ? "node" : "group", object->name, backup->options.arg);
+	for (size_t i = 0; i < object->n && backup->options.keep_managers; i++)
+		object->values[i].keep |= text_eq(object->values[i].name, DB_MANAGER);
 }
 
 /* ---- groups ---- */
@@ -1210,7 +1249,7 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 		backup->groups.n_existing++;
 		return;
 	}
-	backup_keep_state(backup, db, object, false, group);
+	backup_keep_manager(backup, object);
 	if (plan_group_check(db, group, &err) < 0)
 		backup_problem(backup, "group %s: %s", object->name, err.text);
 	else if (object->dynamic)
@@ -1329,7 +1368,7 @@ static void backup_check_other(struct backup *backup, const struct db *db, uint3
 	int64_t number;
 
 	if (object)
-		backup_keep_state(backup, db, object, true, node);
+		backup_keep_manager(backup, object);
 	if (!object && backup->mode == BACKUP_REPLACE) {
 		plan_names_add(&backup->gone_nodes, name);
 		return;
@@ -1391,6 +1430,24 @@ static bool backup_check_others(struct backup *backup, const struct db *db)
 	return true;
 }
 
+/* ---- the deployment state ---- */
+
+/* The groups come first, because the nodes inherit what is decided for them. */
+static bool backup_check_state(struct backup *backup, const struct db *db)
+{
+	const size_t groups = backup->groups.n, all = groups + backup->nodes.n;
+
+	for (size_t end = MIN(backup->at + BACKUP_SLICE, all); backup->at < end; backup->at++) {
+		const size_t i = backup->at;
+
+		if (i < groups)
+			backup_decide_state(backup, db, &backup->groups.at[i], false, true);
+		else
+			backup_decide_state(backup, db, &backup->nodes.at[i - groups], true, true);
+	}
+	return backup->at < all;
+}
+
 /* ---- the whole backup ---- */
 
 static bool backup_check_some(struct backup *backup, const struct db *db,
@@ -1422,6 +1479,8 @@ static bool backup_check_phase(struct backup *backup, const struct db *db)
 		break;
 	case BACKUP_OTHERS:
 		return backup_check_others(backup, db);
+	case BACKUP_STATE:
+		return !backup->n_problems && backup_check_state(backup, db);
 	case BACKUP_PREVIEW:
 		return backup->options.preview && !backup->n_problems && backup_preview(backup, db);
 	case BACKUP_CHECKED:

@@ -17,6 +17,8 @@
  * which it has no value, except its state, and joins the groups that are missing or empty. No node gets a value that
  * it would inherit anyway. Existing groups stay as they are.
  *
+ * Except with BACKUP_ADD, the deployment state of nodes and groups follows plan/backup_deployment.h.
+ *
  * A node gets its number from the backup, unless another node that stays in the database has that
  * number. Then it keeps its present number if that is free in the backup, or else gets a new one,
  * higher than all in the backup.
@@ -32,6 +34,7 @@
 
 #include "base/err.h"
 #include "base/macros.h"
+#include "plan/comeback.h"
 
 struct backup;
 struct db;
@@ -54,17 +57,25 @@ enum backup_mode {
 /* Returns such a text, without a hidden value; the caller frees it. NULL: the attribute is unset. */
 char *backup_describe_change(const char *attribute, const char *from, const char *to);
 
-/* With BACKUP_ADD only for an empty database. The state is what attribute_is_state() names. */
+/* With BACKUP_ADD only for an empty database. */
 struct backup_options {
-	bool keep_state; /* the state of existing objects stays, whatever the backup has */
-	bool config;	 /* only attributes for which attribute_is_config() holds are deleted */
-	/* backup_check() calls it for each change that a restore would make, never with a hidden value. May be NULL. */
+	bool keep_managers; /* existing objects keep their manager, whatever the backup has */
+	bool config;	    /* only attributes for which attribute_is_config() holds are deleted */
+
+	/* Only backup_check() uses these; each may be NULL. */
+	/* Gets each change that a restore would make, never with a hidden value. */
 	void (*preview)(const char *kind, const char *name, const char *change, void *arg);
-	/* backup_check() calls it for each node or group whose lock prevents a change. May be NULL. */
-	void (*locked)(const char *kind, const char *name, void *arg);
-	/* For BACKUP_FILL, lost secrets and tokens. True: the sealed text under this key of the database is that secret. */
-	bool (*same_secret)(const char *key, const char *sealed, const char *clear, void *arg);
+	/* Gets each attribute of the deployment state that differs, and does not come back. */
+	void (*held)(const char *kind, const char *name, const char *attribute, void *arg);
+	struct comeback_held *deployments; /* gets those nodes; it is needed with `held` */
 	void *arg;
+
+	/* The plan calls these, too, so `site` has to outlive it. */
+	/* For BACKUP_FILL, lost secrets and tokens. True: the sealed text under this key of the database is that secret. */
+	bool (*same_secret)(
+		const char *key, const char *sealed, const char *clear, const void *site);
+	comeback_diskless_fn *is_diskless; /* NULL: no profile is */
+	const void *site;
 };
 
 struct backup *backup_new(enum backup_mode mode);
@@ -112,6 +123,8 @@ void backup_note(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* ---- checking ---- */
 
+/* True: the backup makes a profile pending or arms a node, so the check will ask which profiles are diskless. */
+bool backup_has_deployments(const struct backup *backup);
 /* -EEXIST: this database needs another mode; the error names the remedy. */
 int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *err) MUST_CHECK;
 /* Checks some hundred objects. False: all are checked. The next call may be with another

@@ -8,187 +8,243 @@
 #include "model/deployment.h"
 #include "model/keys.h"
 #include "plan/backup_object.h"
+#include "plan/comeback.h"
 
-#define LOCKED "locked"
-
-/* ---- values before and after ---- */
-
-/* Returns what the node has or inherits now; "": nothing. The caller frees it, as all strings here. */
-static char *value_before(const struct db *db, const char *node, const char *attribute)
-{
-	struct db_value value;
+struct deciding {
+	const struct backup *backup;
+	const struct backup_options *options;
+	const struct db *db;
+	struct backup_object *object;
+	bool node, exists, report;
 	uint32_t number;
+	struct comeback comeback;
+	char *profile, *armed; /* the former values that are held back; NULL: none */
+};
 
-	if (!db_node_find(db, node, &number) || !db_node_value(db, number, attribute, &value))
-		return xstrdup("");
-	return plan_raw_string(attribute, &value);
+/* ---- values ---- */
+
+enum moment {
+	PRESENT,
+	FORMER, /* if the whole state of the backup came back */
+	AFTER,	/* with what is decided so far */
+};
+
+static const struct backup_value *former_value(
+	const struct backup_object *object, const char *attribute)
+{
+	for (size_t i = 0; i < object->n_state; i++) {
+		if (text_eq(object->state[i].name, attribute))
+			return &object->state[i];
+	}
+	return NULL;
 }
 
-/* Takes the string, and empties it if it is an empty token: that is encrypted like any secret, but arms nothing. */
-static char *without_empty_token(
-	const struct backup *backup, bool node, const char *name, const char *attribute, char *text)
+/* Returns what the node or group has itself, as in etcd; NULL: nothing. All strings here are for secret_free(). */
+static char *own_text(const struct deciding *d, enum moment moment, bool node, const char *name,
+	const char *attribute)
 {
+	const struct backup_object *object =
+		moment == PRESENT ? NULL : backup_find_written(d->backup, node, name);
+	const struct backup_value *value = NULL;
+	struct db_value own;
+	uint32_t number;
+
+	if (object && moment == FORMER)
+		value = former_value(object, attribute);
+	else if (object)
+		value = backup_find_value(object, attribute);
+	if (value && !value->keep)
+		return xstrdup(value->text);
+	/* A configuration does not say that an object had no state. */
+	if (object && moment == FORMER && !value && !d->options->config && !object->partial)
+		return NULL;
+	if (!plan_find_object(d->db, node, name, &number) ||
+		!plan_own_value(d->db, node, number, attribute, &own))
+		return NULL;
+	return plan_raw_string(attribute, &own);
+}
+
+/* The same with "" for an empty token, which is encrypted like any secret, but arms nothing. */
+static char *own_value(const struct deciding *d, enum moment moment, bool node, const char *name,
+	const char *attribute)
+{
+	char *text = own_text(d, moment, node, name, attribute);
 	CLEANUP(freep) char *key = NULL;
 
-	if (!text_eq(attribute, APIKEY_TOKEN))
+	if (!text || !text_eq(attribute, APIKEY_TOKEN))
 		return text;
 	key = xasprintf("%s%s/%s", node ? KEY_NODES : KEY_GROUPS, name, attribute);
-	if (backup_is_empty_secret(backup, key, text))
+	if (backup_is_empty_secret(d->backup, key, text))
 		*text = '\0';
 	return text;
 }
 
-/* Returns what a remaining node or group has itself after the restore; NULL: nothing. */
-static char *own_value_after(const struct backup *backup, const struct db *db, bool node,
-	const char *name, const char *attribute)
+/* Returns what the node inherits; NULL: nothing. */
+static char *inherited_value(const struct deciding *d, enum moment moment, const char *attribute)
 {
-	const struct backup_object *object = backup_find_written(backup, node, name);
-	const struct backup_value *value = object ? backup_find_value(object, attribute) : NULL;
-	struct db_value own;
-	uint32_t number;
+	const struct plan_names *restored = &d->object->groups;
+	const uint32_t *present = NULL;
+	const size_t n =
+		moment == PRESENT ? db_node_groups(d->db, d->number, &present) : restored->n;
 
-	if (value && !value->keep)
-		return without_empty_token(backup, node, name, attribute, xstrdup(value->text));
-	if (!plan_find_object(db, node, name, &number) ||
-		!plan_own_value(db, node, number, attribute, &own))
-		return NULL;
-	if (object && backup_deletes(backup, object, node, attribute))
-		return NULL;
-	return without_empty_token(backup, node, name, attribute, plan_raw_string(attribute, &own));
+	for (size_t i = 0; i < n; i++) {
+		const char *group = present ? db_group_name(d->db, present[i]) : restored->at[i];
+		char *text = own_value(d, moment, false, group, attribute);
+
+		if (text)
+			return text;
+	}
+	return own_value(d, moment, false, DB_EVERYTHING, attribute);
 }
 
-/* Returns what the node has or inherits after the restore; "": nothing. */
-static char *value_after(
-	const struct backup *backup, const struct db *db, const char *node, const char *attribute)
+/* Returns the value in effect; "": none. */
+static char *value_at(const struct deciding *d, enum moment moment, const char *attribute)
 {
-	const struct backup_object *object = backup_find_written(backup, true, node);
-	char *text = own_value_after(backup, db, true, node, attribute);
-	const uint32_t *groups = NULL;
-	uint32_t number;
-	size_t n = 0;
+	char *text = NULL;
 
-	if (object)
-		n = object->groups.n;
-	else if (db_node_find(db, node, &number))
-		n = db_node_groups(db, number, &groups);
-	for (size_t i = 0; i < n && !text; i++) {
-		const char *group = object ? object->groups.at[i] : db_group_name(db, groups[i]);
-
-		text = own_value_after(backup, db, false, group, attribute);
+	if (moment != PRESENT || d->exists) {
+		text = own_value(d, moment, d->node, d->object->name, attribute);
+		if (!text && d->node)
+			text = inherited_value(d, moment, attribute);
 	}
-	if (!text)
-		text = own_value_after(backup, db, false, DB_EVERYTHING, attribute);
+	if (text_eq(attribute, DEPLOYMENT_LOCK) && (!text || !*text)) {
+		free(text);
+		return xstrdup("unlocked");
+	}
 	return text ? text : xstrdup("");
 }
 
-/* True: the restore gives the node a value that is new and not empty. An unchanged secret keeps its ciphertext. */
-static bool sets_another(
-	const struct backup *backup, const struct db *db, const char *node, const char *attribute)
-{
-	CLEANUP(freep) char *before = value_before(db, node, attribute);
-	CLEANUP(secret_freep) char *after = value_after(backup, db, node, attribute);
+/* ---- the facts for the rule ---- */
 
-	return *after && !text_eq(before, after);
-}
-
-/* ---- locks ---- */
-
-bool backup_is_deployment_state(const char *name)
-{
-	return attribute_is_state(name) && !text_eq(name, DB_MANAGER);
-}
-
-bool backup_has_own_lock(const struct db *db, bool node, uint32_t number)
+static bool group_has_locked_node(const struct deciding *d)
 {
 	struct db_value lock;
+	uint32_t node;
 
-	return plan_own_value(db, node, number, DEPLOYMENT_LOCK, &lock) &&
-	       text_eq(lock.text, LOCKED);
-}
-
-static bool lock_applies(const struct db *db, bool node, uint32_t number)
-{
-	struct db_value lock;
-
-	if (!node)
-		return backup_has_own_lock(db, false, number);
-	return db_node_value(db, number, DEPLOYMENT_LOCK, &lock) && text_eq(lock.text, LOCKED);
-}
-
-struct lock_search {
-	const struct backup *backup;
-	const struct backup_object *object;
-	bool node, differs;
-};
-
-static bool lock_on_value(const char *name, const struct db_value *value, void *arg)
-{
-	struct lock_search *s = arg;
-
-	if (!value->inherited && backup_is_deployment_state(name) &&
-		backup_deletes(s->backup, s->object, s->node, name))
-		s->differs = true;
-	return true;
-}
-
-/* True: the node would have inherited another value, and gets the present one as its own. */
-static bool lock_keep_inherited(const struct backup *backup, const struct db *db,
-	struct backup_object *object, const char *attribute)
-{
-	CLEANUP(freep) char *before = value_before(db, object->name, attribute);
-	CLEANUP(freep) char *after = value_after(backup, db, object->name, attribute);
-
-	if (text_eq(before, after))
-		return false;
-	backup_override(object, attribute, before);
-	return true;
-}
-
-bool backup_respect_lock(const struct backup *backup, const struct db *db,
-	struct backup_object *object, bool node, uint32_t number)
-{
-	static const char *const decisive[] = {DEPLOYMENT_LOCK, DEPLOYMENT_PENDING, APIKEY_ARMED};
-	struct lock_search s = {.backup = backup, .object = object, .node = node};
-
-	if (object->existing || object->locked || !lock_applies(db, node, number))
-		return false;
-	if (node)
-		db_node_each(db, number, lock_on_value, &s);
-	else
-		db_group_each(db, number, lock_on_value, &s);
-	object->locked = true;
-	for (size_t i = 0; i < object->n; i++) {
-		struct backup_value *value = &object->values[i];
-
-		if (value->keep || !backup_is_deployment_state(value->name))
-			continue;
-		value->keep = true;
-		if (!backup_has_text(db, node, number, value->name, value->text, value->len))
-			s.differs = true;
-	}
-	for (size_t i = 0; node && i < ARRAY_SIZE(decisive); i++) {
-		if (lock_keep_inherited(backup, db, object, decisive[i]))
-			s.differs = true;
-	}
-	/* A group's token is encrypted for the group's key in etcd, so the node hides it instead of copying it. */
-	if (node && sets_another(backup, db, object->name, APIKEY_TOKEN)) {
-		backup_override(object, APIKEY_TOKEN, "");
-		s.differs = true;
-	}
-	return s.differs;
-}
-
-/* ---- arming ---- */
-
-bool backup_arms(const struct backup *backup, const struct db *db, const char *node)
-{
-	static const char *const arming[] = {DEPLOYMENT_PENDING, APIKEY_ARMED, APIKEY_TOKEN};
-
-	if (backup_mode(backup) == BACKUP_REPLACE && !backup_find_written(backup, true, node))
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(arming); i++) {
-		if (sets_another(backup, db, node, arming[i]))
+	bitset_foreach (node, db_group_members(d->db, d->number)) {
+		if (db_node_value(d->db, node, DEPLOYMENT_LOCK, &lock) &&
+			text_eq(lock.text, "locked"))
 			return true;
 	}
 	return false;
+}
+
+static bool is_locked(const struct deciding *d)
+{
+	CLEANUP(secret_freep) char *lock = value_at(d, PRESENT, DEPLOYMENT_LOCK);
+
+	return text_eq(lock, "locked") || (!d->node && d->exists && group_has_locked_node(d));
+}
+
+/* The pending profile is decided first, so the arming is judged by the profile that will be pending. */
+static bool is_diskless(const struct deciding *d, const char *attribute)
+{
+	const bool pending = text_eq(attribute, DEPLOYMENT_PENDING);
+	CLEANUP(secret_freep) char *profile = NULL;
+
+	if (!d->options->is_diskless || (!pending && !text_eq(attribute, APIKEY_ARMED)))
+		return false;
+	profile = value_at(d, pending ? FORMER : AFTER, DEPLOYMENT_PENDING);
+	if (d->node || pending)
+		return d->options->is_diskless(profile, d->options->site);
+	return comeback_group_is_diskless(
+		d->db, d->object->name, profile, d->options->is_diskless, d->options->site);
+}
+
+/* ---- deciding ---- */
+
+/* True: the object has to get `wanted` as its own value, because it would otherwise have `after`. */
+static bool needs_own_value(const char *attribute, const char *wanted, const char *after)
+{
+	const struct comeback tolerant = {.way = COMEBACK_UNDO};
+
+	/* A node that returns to a locked group must not be exempt from its lock for ever. */
+	if (text_eq(attribute, DEPLOYMENT_LOCK))
+		return comeback_objection(&tolerant, attribute, wanted, after);
+	/* A group's token is encrypted for the group's key in etcd, so a node can hide it, but not copy it. */
+	if (text_eq(attribute, APIKEY_TOKEN))
+		return *after && !text_eq(wanted, after);
+	return !text_eq(wanted, after);
+}
+
+static void hold_back(struct deciding *d, const char *attribute, const char *former)
+{
+	if (!d->report)
+		return;
+	d->options->held(d->node ? "node" : "group", d->object->name, attribute, d->options->arg);
+	if (text_eq(attribute, DEPLOYMENT_PENDING))
+		d->profile = xstrdup(former);
+	if (text_eq(attribute, APIKEY_ARMED))
+		d->armed = xstrdup(former);
+}
+
+static void decide_attribute(struct deciding *d, const char *attribute)
+{
+	CLEANUP(secret_freep) char *present = value_at(d, PRESENT, attribute);
+	CLEANUP(secret_freep) char *former = value_at(d, FORMER, attribute);
+	CLEANUP(secret_freep) char *after = NULL;
+	const struct backup_value *own = former_value(d->object, attribute);
+	const char *wanted = former;
+
+	d->comeback.diskless = is_diskless(d, attribute);
+	if (comeback_objection(&d->comeback, attribute, present, former)) {
+		hold_back(d, attribute, former);
+		wanted = present;
+	} else if (own && !own->keep && d->comeback.way == COMEBACK_ALONE) {
+		backup_set_value(d->object, own);
+	}
+	after = value_at(d, AFTER, attribute);
+	if (needs_own_value(attribute, wanted, after))
+		backup_override(
+			d->object, attribute, text_eq(attribute, APIKEY_TOKEN) ? "" : wanted);
+}
+
+static bool is_decided_alone(const char *attribute)
+{
+	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
+		if (text_eq(attribute, comeback_decisive[i]))
+			return true;
+	}
+	return text_eq(attribute, DEPLOYMENT_STAGED) || text_eq(attribute, DEPLOYMENT_PROFILE);
+}
+
+/* The group of all nodes always exists, but without nodes it describes no machine. */
+static bool has_present_state(const struct deciding *d)
+{
+	return d->exists &&
+	       (d->node || !text_eq(d->object->name, DB_EVERYTHING) || db_node_count(d->db) > 0);
+}
+
+void backup_decide_state(const struct backup *backup, const struct db *db,
+	struct backup_object *object, bool node, bool report)
+{
+	struct deciding d = {.backup = backup,
+		.options = backup_options(backup),
+		.db = db,
+		.object = object,
+		.node = node};
+
+	/* An import has a confluent's present state. A group with a noderange has no attributes. */
+	if (backup_mode(backup) == BACKUP_ADD || object->existing || object->dynamic)
+		return;
+	backup_set_state_apart(object);
+	d.report = report && d.options->held;
+	d.exists = plan_find_object(db, node, object->name, &d.number);
+	d.comeback.way = has_present_state(&d) ? COMEBACK_BACKUP : COMEBACK_ALONE;
+	d.comeback.locked = is_locked(&d);
+	for (size_t i = 0; i < COMEBACK_DECISIVE; i++)
+		decide_attribute(&d, comeback_decisive[i]);
+	decide_attribute(&d, DEPLOYMENT_STAGED);
+	decide_attribute(&d, DEPLOYMENT_PROFILE);
+	/* The rest only describes the progress of an installer. */
+	for (size_t i = 0; i < object->n_state && d.comeback.way == COMEBACK_ALONE; i++) {
+		if (!is_decided_alone(object->state[i].name))
+			backup_set_value(object, &object->state[i]);
+	}
+	/* nodeattrib refuses the whole line if one of its nodes is locked. */
+	if (node && !d.comeback.locked && (d.profile || d.armed))
+		comeback_hold(d.options->deployments, object->name, d.profile ? d.profile : "",
+			d.armed ? d.armed : "");
+	free(d.profile);
+	free(d.armed);
 }

@@ -1,10 +1,11 @@
 /*
- * What a restore does to deployments. A backup may date from a time when nodes were waiting to be installed, and with that
- * state they would be installed again at their next boot.
+ * Applies the rule of plan/comeback.h to the nodes and groups of a backup.
  *
- * So a node or group whose deployment.lock is "locked" keeps its lock and its deployment state. A locked node may also
- * inherit them. If the restore would change what it inherits, the present value becomes its own. All other nodes get the
- * state of the backup, and the caller can find those that this arms.
+ * The rule concerns the values in effect, and a restore also changes a node's groups. So if a node would inherit a value that
+ * it must not have, or lose one that has to stay, it gets the right one as its own.
+ *
+ * An object keeps the state of the backup apart from the values that are to be written, and is decided again just before it is
+ * written. What a node reports during the restore therefore stays, too.
  */
 #ifndef PLAN_BACKUP_DEPLOYMENT_H
 #define PLAN_BACKUP_DEPLOYMENT_H
@@ -13,16 +14,9 @@
 
 struct backup_object;
 
-/* True: deployments write the attribute, or it is the lock. */
-bool backup_is_deployment_state(const char *name);
-/* True: the node or group of the database is locked by a value of its own. */
-bool backup_has_own_lock(const struct db *db, bool node, uint32_t number);
-/* Takes the deployment state out of the object if the database has it locked. Call it for the groups first. True: the
- * restore would have changed that state. */
-bool backup_respect_lock(const struct backup *backup, const struct db *db,
-	struct backup_object *object, bool node, uint32_t number);
-/* True: the restore gives this node, of the database or of the backup, a pending profile or the right to a new API key.
- * The backup must be checked. */
-bool backup_arms(const struct backup *backup, const struct db *db, const char *node);
+/* Decides which deployment state the restore writes to the object. Call it for the groups first. report: calls
+ * backup_options.held for what does not come back. */
+void backup_decide_state(const struct backup *backup, const struct db *db,
+	struct backup_object *object, bool node, bool report);
 
 #endif

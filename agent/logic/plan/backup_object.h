@@ -23,6 +23,9 @@ struct backup_object {
 	char *name;
 	struct backup_value *values; /* sorted by name when the next object begins */
 	size_t n;
+	struct backup_value *state; /* the deployment state of the backup, once it is set apart */
+	size_t n_state;
+	bool apart;
 	struct plan_names groups; /* of a node */
 	int64_t index;		  /* id.index; 0: none */
 	int64_t fresh;		  /* index of its new number, if it needs one */
@@ -31,7 +34,6 @@ struct backup_object {
 	bool existing;		  /* the database has it, and it stays as it is */
 	bool partial;  /* BACKUP_FILL: the database has the node, and it gets what it lacks */
 	bool selected; /* by backup_select() */
-	bool locked;   /* its deployment state stays (plan/backup_deployment.h) */
 	bool differs;  /* the plan has made a unit for it */
 	/* If it needs several units: */
 	bool begun;	   /* one was applied */
@@ -44,6 +46,7 @@ struct backup_objects {
 };
 
 enum backup_mode backup_mode(const struct backup *backup);
+const struct backup_options *backup_options(const struct backup *backup);
 const struct backup_objects *backup_objects(const struct backup *backup, bool node);
 /* Both return NULL if the backup lacks it. */
 struct backup_object *backup_find(const struct backup_objects *objects, const char *name);
@@ -51,6 +54,10 @@ const struct backup_value *backup_find_value(const struct backup_object *object,
 /* Returns NULL if the restore does not write this node or group. */
 const struct backup_object *backup_find_written(
 	const struct backup *backup, bool node, const char *name);
+/* Takes the deployment state out of the values of a complete object. The first call keeps it in `state`. */
+void backup_set_state_apart(struct backup_object *object);
+/* Gives a complete object a copy of the value. */
+void backup_set_value(struct backup_object *object, const struct backup_value *value);
 /* Gives a complete object this text for the attribute, whatever the backup had. A secret can only be emptied. */
 void backup_override(struct backup_object *object, const char *name, const char *text);
 /* True: the sealed text under this key of the database is that of an empty secret. */

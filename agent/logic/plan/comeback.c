@@ -72,6 +72,28 @@ const char *comeback_objection(
 	return c->way == COMEBACK_BACKUP ? "would replace the present deployment state" : NULL;
 }
 
+bool comeback_group_is_diskless(const struct db *db, const char *group, const char *profile,
+	comeback_diskless_fn *is_diskless, const void *arg)
+{
+	uint32_t number, node;
+
+	if (*profile && !is_diskless(profile, arg))
+		return false;
+	if (!db_group_find(db, group, &number))
+		return true;
+	bitset_foreach (node, db_group_members(db, number)) {
+		struct db_value value;
+
+		if (db_node_own(db, node, APIKEY_ARMED, &value))
+			continue;
+		if (db_node_value(db, node, DEPLOYMENT_PENDING, &value)
+				? !is_diskless(value.text, arg)
+				: !*profile)
+			return false;
+	}
+	return true;
+}
+
 /* ---- what was held back ---- */
 
 struct comeback_node {

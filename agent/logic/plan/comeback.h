@@ -19,6 +19,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct db;
+
+/* True: the files of this profile prove that it installs nothing. */
+typedef bool comeback_diskless_fn(const char *profile, const void *arg);
+
 enum comeback_way {
 	COMEBACK_BACKUP, /* the present state is known, and the former value is from a backup */
 	COMEBACK_UNDO,	 /* the present state is known, and a command is taken back */
@@ -42,6 +47,11 @@ bool comeback_is_state(const char *attribute);
  * whether own or inherited, and "" stands for none. With COMEBACK_ALONE, `present` is "". */
 const char *comeback_objection(const struct comeback *comeback, const char *attribute,
 	const char *present, const char *former);
+
+/* Returns comeback.diskless for a group's deployment.apiarmed: it would reach no node of the database that is not diskless.
+ * profile: the group's own pending profile from now on; "": none. Nodes that join the group are judged one by one. */
+bool comeback_group_is_diskless(const struct db *db, const char *group, const char *profile,
+	comeback_diskless_fn *is_diskless, const void *arg);
 
 /* Collects the nodes whose profile or arming was held back, to print the lines that set them. Begins zeroed. */
 struct comeback_held {

@@ -1,6 +1,6 @@
 /*
- * Restores a backup, with one unit per node and group. A unit replaces the whole object, or changes
- * nothing. Stages:
+ * Restores a backup, with one unit per node and group. A unit writes all keys that differ from the
+ * backup, or none of them. Stages:
  *
  * 1. groups without a noderange, so that nodes can join them
  * 2. nodes, which also leave the groups that they are not in according to the backup
@@ -35,21 +35,34 @@ struct restoring {
 	struct unit *unit;
 	uint32_t number; /* in the database, if it exists */
 	bool exists, node;
-	bool changes; /* the object differs from the backup */
-	bool more;    /* the unit does not hold everything */
+	bool more; /* the unit does not hold everything */
 };
 
 /* ---- existing objects ---- */
 
-static void restore_put(struct restoring *r, const char *name, const char *text, size_t len,
+/* A value that is still to be sealed or hashed can't be compared. */
+static bool restore_differs(const struct restoring *r, const char *name, const char *text,
+	size_t len, enum plan_protection protection)
+{
+	return !r->exists || protection == PLAN_SEAL || protection == PLAN_HASH ||
+	       !backup_has_text(r->db, r->node, r->number, name, text, len);
+}
+
+/* False: the unit has no room for it. */
+static bool restore_put(struct restoring *r, const char *name, const char *text, size_t len,
 	enum plan_protection protection)
 {
-	const char *key = unit_key(r->unit, r->folder, r->object->name, name);
+	const char *key;
 
-	if (!r->exists || protection == PLAN_SEAL || protection == PLAN_HASH ||
-		!backup_has_text(r->db, r->node, r->number, name, text, len))
-		r->changes = true;
+	if (!restore_differs(r, name, text, len, protection))
+		return true;
+	key = unit_key(r->unit, r->folder, r->object->name, name);
+	if (!unit_has_room(r->unit, key, len, protection)) {
+		r->more = true;
+		return false;
+	}
 	unit_put(r->unit, key, text, len, protection, protection == PLAN_RESEAL ? key : NULL);
+	return true;
 }
 
 static void plan_restore_clear(
@@ -61,7 +74,6 @@ static void plan_restore_clear(
 	/* a key with a NUL can't be deleted by name, and stays */
 	if (strlen(key) != len || !backup_deletes(r->plan->backup, r->object, r->node, name))
 		return;
-	r->changes = true;
 	if (unit_has_room(r->unit, key, 0, PLAN_CLEAR_TEXT))
 		unit_delete(r->unit, unit_copy(r->unit, key, len));
 	else
@@ -77,7 +89,6 @@ static void restore_put_values(struct restoring *r)
 		db_each_key(r->db, r->prefix, plan_restore_clear, r);
 	for (object->next = object->done; object->next < object->n; object->next++) {
 		const struct backup_value *value = &object->values[object->next];
-		const char *key = unit_key(r->unit, r->folder, object->name, value->name);
 		struct db_value present;
 
 		if (value->keep)
@@ -85,11 +96,8 @@ static void restore_put_values(struct restoring *r)
 		/* Somebody may have set it since the backup was checked. */
 		if (object->partial && db_node_value(r->db, r->number, value->name, &present))
 			continue;
-		if (!unit_has_room(r->unit, key, value->len, value->protection)) {
-			r->more = true;
+		if (!restore_put(r, value->name, value->text, value->len, value->protection))
 			return;
-		}
-		restore_put(r, value->name, value->text, value->len, value->protection);
 	}
 }
 
@@ -219,17 +227,17 @@ static int plan_restore_work(
 		unit_compare(unit, PLAN_UNCHANGED, r.prefix, db_revision(db));
 	else
 		plan_compare_none(db, r.prefix, unit);
-	/* It may have been locked since the check. A lock that it only inherits by now may be the backup's. */
-	if (r.exists && !r.object->begun && !r.object->dynamic &&
-		backup_has_own_lock(db, r.node, r.number))
-		backup_respect_lock(plan->backup, db, r.object, r.node, r.number);
+	if (!r.object->begun)
+		backup_decide_state(plan->backup, db, r.object, r.node, false);
 	rc = r.node ? restore_node(&r, err) : restore_group(&r, err);
 	if (rc < 0)
 		return rc;
 	restore_put_values(&r);
 	job->more = r.more;
-	r.object->differs |= r.changes;
-	return r.changes ? WORK_UNIT : WORK_NOTHING;
+	if (!unit->view.n_ops)
+		return WORK_NOTHING;
+	r.object->differs = true;
+	return WORK_UNIT;
 }
 
 /* Begins another round for the objects that are not complete. False: there are none. */

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "model/deployment.h"
 #include "model/keys.h"
-#include "noderange/noderange.h"
 #include "plan/backup.h"
 #include "plan/undo_object.h"
 
@@ -140,9 +139,9 @@ static struct undo_object *undo_object_of(struct undo *undo, const char *key, si
 	return &undo->objects[number];
 }
 
-int undo_add(
-	struct undo *undo, const char *key, const char *before, const char *after, int64_t revision)
+int undo_add(struct undo *undo, const struct undo_write *write)
 {
+	const char *key = write->key, *before = write->before, *after = write->after;
 	const char *slash = strchr(strchr(key, '/') + 1, '/');
 	CLEANUP(secret_freep) char *former = NULL;
 	struct undo_object *object;
@@ -166,13 +165,16 @@ int undo_add(
 	}
 	secret_free(k->after);
 	k->after = undo_read(undo, key, k->name, after, &unreadable);
-	k->revision = revision;
-	undo->has_profiles |= before && *before && text_eq(k->name, DEPLOYMENT_PENDING);
+	k->revision = write->revision;
+	object->restored |= write->restores;
+	if (before && *before &&
+		(text_eq(k->name, DEPLOYMENT_PENDING) || text_eq(k->name, APIKEY_ARMED)))
+		undo->has_profiles = true;
 	if (k != undo_main_key(object))
 		return 0;
 	if (!before != !after) {
 		if (object->came_or_went)
-			undo->reused_at = revision;
+			undo->reused_at = write->revision;
 		object->came_or_went = true;
 	}
 	if (object->node)
@@ -271,7 +273,8 @@ static void pass_pair_nodes(
 
 	if (!object->node)
 		return;
-	if (removed && object_was_removed(removed) && object_was_created(object))
+	if (removed && object_was_removed(removed) && object_was_created(object) &&
+		!object->restored)
 		object_merge(object, removed);
 	groups = undo_main_key(object);
 	if (groups && groups->before)
@@ -306,22 +309,55 @@ bool undo_next_rename(
 
 /* ---- the check ---- */
 
+/* True: a restore has given the node its number, and the undo takes that back. */
+static bool undo_frees_number(struct undo *undo, const struct db *db, const char *name)
+{
+	CLEANUP(undo_edits_done) struct undo_edits edits = {0};
+	struct undo_object *object = undo_find(undo, true, name);
+
+	if (!object || !object->restored)
+		return false;
+	if (undo_decide(undo, db, object, &edits) == UNDO_DELETE)
+		return true;
+	for (size_t i = 0; i < edits.n; i++) {
+		if (text_eq(edits.at[i].name, UNDO_INDEX))
+			return true;
+	}
+	return false;
+}
+
+/* Returns the node that is to get the number of this one of the database; NULL: none. */
+static struct undo_object *undo_find_claimant(struct undo *undo, const struct db *db, uint32_t node)
+{
+	struct undo_object *claimant;
+	struct db_value index;
+
+	db_node_own(db, node, UNDO_INDEX, &index);
+	claimant = undo_find_numbered(undo, index.text);
+	return claimant && !text_eq(claimant->name, db_node_name(db, node)) ? claimant : NULL;
+}
+
 /* A removed node may be back under another name, by a restore and a rename. False: all nodes were read. */
 static bool undo_find_taken_numbers(struct undo *undo, const struct db *db)
 {
 	uint32_t node;
 
-	for (unsigned i = 0; i < 16 * SLICE; i++) {
-		struct undo_object *removed;
-		struct db_value index;
+	for (unsigned i = 0; i < 4 * SLICE; i++) {
+		struct undo_object *claimant;
 
 		if (!undo->numbers.n || !bitset_next(db_nodes(db), (uint32_t)undo->at, &node))
 			return false;
 		undo->at = (size_t)node + 1;
-		db_node_own(db, node, UNDO_INDEX, &index);
-		removed = undo_find_numbered(undo, index.text);
-		if (removed && !text_eq(removed->name, db_node_name(db, node)))
-			removed->number_taken = true;
+		claimant = undo_find_claimant(undo, db, node);
+		if (!claimant || undo_frees_number(undo, db, db_node_name(db, node)))
+			continue;
+		/* A node that can't get its former number keeps the present one, which may be the former one of a third. */
+		while (claimant && !claimant->number_taken) {
+			claimant->number_taken = true;
+			if (!db_node_find(db, claimant->name, &node))
+				break;
+			claimant = undo_find_claimant(undo, db, node);
+		}
 	}
 	return true;
 }
@@ -418,53 +454,19 @@ bool undo_next_kept(const struct undo *undo, size_t *at, undo_report_fn *fn, voi
 	return true;
 }
 
-static int object_compare_deployments(const void *a, const void *b)
-{
-	const struct undo_object *const *x = a, *const *y = b;
-	const int order = strcmp((*x)->profile, (*y)->profile);
-
-	return order ? order : strcmp((*x)->armed, (*y)->armed);
-}
-
-/*
- * The nodes may be running, and their profile may be a diskless one whose files this member lacks. nodedeploy would reset or at
- * least arm them, and needs these files, so the line only sets the former attributes.
- */
-static char *deployment_command(const char *const *names, size_t n, const struct undo_object *first)
-{
-	static const char plain[] =
-		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._+-";
-	CLEANUP(freep) char *range = noderange_fold(names, n);
-	const char *profile = first->profile;
-
-	/* Root pastes the line, and an operator may have chosen the profile. */
-	if (profile[strspn(profile, plain)])
-		profile = "PROFILE";
-	return xasprintf("nodeattrib '%s' " DEPLOYMENT_PENDING "=%s%s%s", range, profile,
-		*first->armed ? " " APIKEY_ARMED "=" : "", first->armed);
-}
-
 void undo_each_deployment(
 	const struct undo *undo, void (*fn)(const char *command, void *arg), void *arg)
 {
-	CLEANUP(freep) const struct undo_object **all = xcalloc(undo->prefixes.n + 1, sizeof(*all));
-	CLEANUP(freep) const char **names = xcalloc(undo->prefixes.n + 1, sizeof(*names));
-	size_t n = 0;
+	CLEANUP(comeback_held_done) struct comeback_held held = {0};
 
 	for (size_t i = 0; i < undo->prefixes.n; i++) {
-		if (undo->objects[i].profile)
-			all[n++] = &undo->objects[i];
-	}
-	qsort(all, n, sizeof(*all), object_compare_deployments);
-	for (size_t first = 0, end; first < n; first = end) {
-		CLEANUP(freep) char *command = NULL;
+		const struct undo_object *node = &undo->objects[i];
 
-		for (end = first;
-			end < n && object_compare_deployments(&all[end], &all[first]) == 0; end++)
-			names[end] = all[end]->renames ? all[end]->former : all[end]->name;
-		command = deployment_command(names + first, end - first, all[first]);
-		fn(command, arg);
+		if (node->profile)
+			comeback_hold(&held, node->renames ? node->former : node->name,
+				node->profile, node->armed ? node->armed : "");
 	}
+	comeback_each_command(&held, fn, arg);
 }
 
 /* ---- life ---- */
@@ -489,6 +491,7 @@ void undo_release(struct undo *undo)
 		plan_names_done(&object->kept);
 		free(object->groups);
 		free(object->profile);
+		free(object->armed);
 		free(object->successor);
 		free(object->name);
 	}

@@ -13,8 +13,8 @@
  * Values are compared, not revisions, so that commands can be undone one after the other. Unlike a restore, which overwrites, the
  * plan decides anew for each unit: what somebody changes during the undo is kept, too.
  *
- * No node is armed or unlocked, and no existing one gets a former key, neither by a value of its own nor through a group. Only a
- * diskless profile becomes pending again; for any other, the node is left without one.
+ * plan/comeback.h decides about the deployment state, whether a node has it itself or through a group. A node whose former
+ * profile may not become pending again is left without one.
  *
  * Several commands are added like one. So each key goes straight to its first value, and no node sees those in between.
  */
@@ -26,6 +26,7 @@
 #include <stdint.h>
 
 #include "base/macros.h"
+#include "plan/comeback.h"
 
 struct db;
 struct plan;
@@ -41,9 +42,10 @@ struct undo_env {
 	bool (*moved)(int64_t revision, void *arg);
 	/* True: an earlier undo of these commands was writing at this revision. */
 	bool (*undone)(int64_t revision, void *arg);
-	bool (*is_diskless)(const char *profile, void *arg);
 	undo_report_fn *preview; /* as backup_options.preview */
 	void *arg;
+	comeback_diskless_fn *is_diskless;
+	const void *site; /* its argument */
 	/* The writes are those of several runs of one undo. If two runs wrote a key, the later one has only repeated the change. */
 	bool repeated;
 };
@@ -54,11 +56,17 @@ struct undo *undo_new(const struct undo_env *env);
 /* The plan may outlive its maker. From now on it calls nothing of the environment, and writes no further unit. NULL is fine. */
 void undo_free(struct undo *undo);
 
-/* A write of the command, in their order. key: below nodes/ or groups/. The values are etcd's; NULL: there is no such key.
- * -E2BIG: there are too many objects. */
-int undo_add(struct undo *undo, const char *key, const char *before, const char *after,
-	int64_t revision) MUST_CHECK;
-/* True: a write has replaced a pending profile. */
+struct undo_write {
+	const char *key;	    /* below nodes/ or groups/ */
+	const char *before, *after; /* as in etcd; NULL: there is no such key */
+	int64_t revision;
+	/* It is one of a restore, or of the undo of one. That renames no node, even if it gives the number of one to another. */
+	bool restores;
+};
+
+/* Adds the writes of the command, in their order. -E2BIG: there are too many objects. */
+int undo_add(struct undo *undo, const struct undo_write *write) MUST_CHECK;
+/* True: a write has replaced a pending profile or an arming. */
 bool undo_has_profiles(const struct undo *undo);
 /* Previews some objects. False: all are checked. The next call may be with another database. */
 bool undo_check(struct undo *undo, const struct db *db);

@@ -19,6 +19,7 @@ struct deciding {
 	char *prefix;
 	bool exists;
 	uint32_t number;
+	enum comeback_way way; /* of the attribute that is being guarded */
 };
 
 /* ---- values ---- */
@@ -47,7 +48,17 @@ static char *present_value(const struct deciding *d, const char *name)
 	return comparable_value(d, d->prefix, name, &value);
 }
 
-static bool is_safe_substitute(const char *name, const char *value);
+/* True: an undo may write this value in place of a former one that must not come back. It is an empty one, or a lock. */
+static bool is_safe_substitute(const char *name, const char *value)
+{
+	const struct comeback undoing = {.way = COMEBACK_UNDO};
+
+	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
+		if (text_eq(comeback_decisive[i], name))
+			return !*value || comeback_objection(&undoing, name, value, "");
+	}
+	return false;
+}
 
 /* key: NULL if the command has not written the attribute. */
 static bool is_as_after(
@@ -248,50 +259,6 @@ static void decide_groups(struct deciding *d, const struct undo_key *key)
 
 /* ---- what an undo never does ---- */
 
-static bool sets_another(const char *now, const char *then)
-{
-	return *then && !text_eq(now, then);
-}
-
-static bool lifts_lock(const char *now, const char *then)
-{
-	return !text_eq(then, now) && !text_eq(then, "locked") &&
-	       (text_eq(now, "locked") || text_eq(now, "autolock"));
-}
-
-static const struct guard {
-	const char *attribute;
-	bool (*is_unsafe)(const char *now, const char *then); /* of the values in effect */
-	const char *why;
-	bool returns; /* with a removed node, since nothing has replaced it */
-	bool profile; /* a diskless one is safe, and the present one is the mistake */
-} guards[] = {
-	{APIKEY_ARMED, sets_another, "would arm a node"},
-	{APIKEY_TOKEN, sets_another, "would arm a node"},
-	{DEPLOYMENT_PENDING, sets_another, "would deploy a node", .profile = true},
-	{DEPLOYMENT_LOCK, lifts_lock, "would unlock a node", true},
-	{APIKEY_HASH, sets_another, "would revive a former key", true},
-	{APIKEY_SEALED, sets_another, "would revive a former key", true},
-};
-
-/* True: an undo may write this value in place of a former one that is unsafe. It is an empty one, or a lock. */
-static bool is_safe_substitute(const char *name, const char *value)
-{
-	for (const struct guard *guard = guards; guard < guards + ARRAY_SIZE(guards); guard++) {
-		if (text_eq(guard->attribute, name))
-			return !*value || guard->is_unsafe(value, "");
-	}
-	return false;
-}
-
-static bool guard_refuses(
-	const struct deciding *d, const struct guard *guard, const char *now, const char *then)
-{
-	const struct undo_env *env = &d->undo->env;
-
-	return guard->is_unsafe(now, then) && !(guard->profile && env->is_diskless(then, env->arg));
-}
-
 /* Returns the node's value in effect, for secret_free(). groups NULL: those that it has now. */
 static char *effective_value(
 	const struct deciding *d, const char *name, const char *own, const char *groups)
@@ -316,34 +283,74 @@ static char *effective_value(
 	return xstrdup("");
 }
 
-static void guard_node(struct deciding *d, const struct guard *guard)
+/* Returns the pending profile as the edits leave it, for secret_free(). A group has only its own. */
+static char *profile_after(const struct deciding *d)
 {
-	const char *name = guard->attribute, *groups = d->object->groups;
+	const struct undo_edit *edit = edit_find(d, DEPLOYMENT_PENDING);
+	CLEANUP(secret_freep) char *own = present_value(d, DEPLOYMENT_PENDING);
+	const char *text = edit ? edit->to : own;
+
+	if (d->object->node)
+		return effective_value(d, DEPLOYMENT_PENDING, text, d->object->groups);
+	return xstrdup(text ? text : "");
+}
+
+/* The pending profile is guarded first, so the arming is judged by the profile that will be pending. */
+static bool is_diskless(const struct deciding *d, const char *name, const char *then)
+{
+	const struct undo_env *env = &d->undo->env;
+	CLEANUP(secret_freep) char *profile = NULL;
+
+	if (text_eq(name, DEPLOYMENT_PENDING))
+		return env->is_diskless(then, env->site);
+	if (!text_eq(name, APIKEY_ARMED))
+		return false;
+	profile = profile_after(d);
+	if (d->object->node)
+		return env->is_diskless(profile, env->site);
+	return comeback_group_is_diskless(
+		d->db, d->object->name, profile, env->is_diskless, env->site);
+}
+
+static const char *objection(
+	const struct deciding *d, const char *name, const char *now, const char *then)
+{
+	const struct comeback comeback = {.way = d->way, .diskless = is_diskless(d, name, then)};
+
+	return comeback_objection(&comeback, name, now, then);
+}
+
+static void guard_node(struct deciding *d, const char *name)
+{
+	const char *groups = d->object->groups;
+	const bool profile = text_eq(name, DEPLOYMENT_PENDING);
 	struct undo_edit *edit = edit_find(d, name);
 	CLEANUP(secret_freep) char *own = present_value(d, name);
 	CLEANUP(secret_freep) char *now = effective_value(d, name, own, NULL);
 	CLEANUP(secret_freep) char *then = effective_value(d, name, edit ? edit->to : own, groups);
 	CLEANUP(secret_freep) char *unedited = NULL;
+	const char *why = objection(d, name, now, then);
 	bool overrides;
 
-	if (!guard_refuses(d, guard, now, then))
+	if (!why)
 		return;
 	edit_drop(d->edits, edit);
 	unedited = effective_value(d, name, own, groups);
-	overrides = guard->profile ? *unedited != '\0' : guard->is_unsafe(now, unedited);
+	/* The present profile is the mistake, so it does not stay either. */
+	overrides = profile ? *unedited != '\0' : objection(d, name, now, unedited) != NULL;
 	if (overrides)
-		edit_add(d, name, own, guard->profile || undo_is_secret(name) ? "" : now);
+		edit_add(d, name, own, profile || undo_is_secret(name) ? "" : now);
 	if (text_eq(name, APIKEY_ARMED))
-		d->object->armed = text_eq(then, "continuous") ? "continuous" : "once";
-	if (guard->profile)
+		d->object->armed = TAKE(then);
+	if (profile)
 		d->object->profile = TAKE(then);
 	if (!overrides || own) {
-		keep(d, name, guard->why);
+		keep(d, name, why);
 		return;
 	}
 	/* The lock is the one attribute that nodeattrib refuses to clear. */
 	plan_names_addf(&d->object->kept, "%s from its groups %s, and is overridden (%s)", name,
-		guard->why,
+		why,
 		text_eq(name, DEPLOYMENT_LOCK)
 			? "to lift it: confetty set /nodes/NODE/deployment/lock lock=unlocked"
 			: "to inherit it: nodeattrib -c");
@@ -354,9 +361,9 @@ static bool has_nodes(const struct deciding *d)
 	return d->exists && !bitset_empty(db_group_members(d->db, d->number));
 }
 
-/* Returns the value that nodes would get if the edit uncovers or hides that of another group, and that is unsafe; else NULL. */
+/* The edit may uncover or hide the value of another group. Returns the objection to that, and what nodes would get. */
 static const char *guard_other_groups(
-	const struct deciding *d, const struct guard *guard, const struct undo_edit *edit)
+	const struct deciding *d, const struct undo_edit *edit, const char **ret_then)
 {
 	CLEANUP(freep) uint32_t *groups = NULL;
 	const size_t n = has_nodes(d) ? db_groups_sorted(d->db, &groups) : 0;
@@ -364,38 +371,43 @@ static const char *guard_other_groups(
 	for (size_t i = 0; i < n; i++) {
 		CLEANUP(bitset_done) struct bitset both = BITSET_INIT;
 		struct db_value other;
+		const char *why;
 
 		if (groups[i] == d->number || !db_group_own(d->db, groups[i], edit->name, &other))
 			continue;
 		bitset_copy(&both, db_group_members(d->db, groups[i]));
 		bitset_intersect(&both, db_group_members(d->db, d->number));
-		if (!bitset_empty(&both) &&
-			guard_refuses(d, guard, edit->from ? edit->from : other.text,
-				edit->to ? edit->to : other.text))
-			return edit->to ? edit->to : other.text;
+		if (bitset_empty(&both))
+			continue;
+		*ret_then = edit->to ? edit->to : other.text;
+		why = objection(d, edit->name, edit->from ? edit->from : other.text, *ret_then);
+		if (why)
+			return why;
 	}
 	return NULL;
 }
 
-static void guard_group(struct deciding *d, const struct guard *guard)
+static void guard_group(struct deciding *d, const char *name)
 {
-	struct undo_edit *edit = edit_find(d, guard->attribute);
-	const char *now, *then;
+	const bool profile = text_eq(name, DEPLOYMENT_PENDING);
+	struct undo_edit *edit = edit_find(d, name);
+	const char *now, *then, *why;
 
 	if (!edit)
 		return;
 	now = edit->from ? edit->from : "";
 	then = edit->to ? edit->to : "";
-	if (!guard_refuses(d, guard, now, then))
-		then = guard_other_groups(d, guard, edit);
-	if (!then)
+	why = objection(d, name, now, then);
+	if (!why)
+		why = guard_other_groups(d, edit, &then);
+	if (!why)
 		return;
-	keep(d, guard->attribute, guard->why);
+	keep(d, name, why);
 	/* A nodedeploy of the group would also reinstall the nodes that have finished. */
-	if (guard->profile)
+	if (profile)
 		keep(d, then,
 			"is the profile for those of its nodes that are still to be deployed");
-	if (guard->profile && *now) {
+	if (profile && *now) {
 		secret_free(edit->to);
 		edit->to = xstrdup("");
 	} else {
@@ -421,13 +433,14 @@ static void guard_object(struct deciding *d)
 	const struct undo_object *object = d->object;
 	const bool returns = !d->exists || (object->begun && object->action == UNDO_CREATE);
 
-	for (const struct guard *guard = guards; guard < guards + ARRAY_SIZE(guards); guard++) {
-		if (guard->returns && (returns || replaces_blank(d, guard->attribute)))
-			continue;
+	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
+		const char *name = comeback_decisive[i];
+
+		d->way = returns || replaces_blank(d, name) ? COMEBACK_ALONE : COMEBACK_UNDO;
 		if (!object->node)
-			guard_group(d, guard);
-		else if (object->groups || edit_find(d, guard->attribute))
-			guard_node(d, guard);
+			guard_group(d, name);
+		else if (object->groups || edit_find(d, name))
+			guard_node(d, name);
 	}
 }
 
@@ -601,7 +614,7 @@ enum undo_action undo_decide(
 
 	d.exists = plan_find_object(db, object->node, object->name, &d.number);
 	object->renames = false;
-	object->armed = "";
+	free(TAKE(object->armed));
 	free(TAKE(object->groups));
 	free(TAKE(object->profile));
 	plan_names_done(&object->kept);

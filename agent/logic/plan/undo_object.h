@@ -31,12 +31,13 @@ struct undo_object {
 	const char *former; /* its name before the command; NULL: the same */
 	bool number_taken;  /* of a removed node: another one has its id.index now */
 	bool came_or_went;
+	bool restored; /* see undo_write.restores */
 	/* The last decision. */
 	enum undo_action action;
 	bool renames;
-	char *groups;	   /* that a node has afterwards; NULL: they do not change */
-	char *profile;	   /* that is not restored; NULL: none */
-	const char *armed; /* the value of deployment.apiarmed that is not restored; "": none */
+	char *groups;  /* that a node has afterwards; NULL: they do not change */
+	char *profile; /* that is not restored; NULL: none */
+	char *armed;   /* the same for deployment.apiarmed */
 	struct plan_names kept;
 	bool begun; /* it takes several units, and one was applied */
 };

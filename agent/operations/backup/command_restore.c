@@ -28,13 +28,12 @@
  * "differences":[TEXT,…], "more":N, those of them that differ from the backup. With dry_run nothing is written, and
  * the counts are what would be.
  *
- * With "asks":true, a restore that would arm a node writes nothing, and answers "needs_consent" unless it needs a copy.
  * With "offers_copy":true, a restore that would overwrite or delete writes nothing, and answers {"needs_copy":FOLDER}. The
- * client saves the database below that folder, and begins again. "exact":true restores such a copy. If "only" just
- * changes existing nodes, "copy_nodes" names them, and the copy needs no others.
+ * client saves the database below that folder, and begins again. "exact":true restores such a copy. If "only" changes
+ * few nodes, "copy_nodes" names them, and the copy needs no others.
  *
- * The answer has lines for people in "effects", "armed", "created_armed", "locked" and "lost_secrets". That with
- * "needs_copy" has them, too, so that the client can ask before it begins again.
+ * The answer has lines for people in "effects", "kept", "deploy" and "lost_secrets". If something was written, "undo" has
+ * the revision for the operation `undo`.
  *
  * Failures: a new `begin` replaces an upload that another client has not committed yet. An upload that gets no
  * request for 2 minutes is dropped. A commit continues when its client goes away; the log shows the result.
@@ -53,12 +52,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/order_change.h"
+#include "backup/profiles.h"
 #include "backup/restore_accounts.h"
 #include "backup/restore_entry.h"
 #include "backup/restore_keys.h"
 #include "backup/restore_report.h"
 #include "backup/restore_snapshot.h"
 #include "backup/restore_summary.h"
+#include "backup/undo_choice.h"
 #include "cluster/snapshot_keys.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
@@ -69,7 +70,6 @@
 #include "io/worker.h"
 #include "model/db.h"
 #include "plan/backup.h"
-#include "plan/backup_deployment.h"
 #include "plan/backup_loss.h"
 #include "plan/plan.h"
 #include "trust/keyset.h"
@@ -94,13 +94,14 @@ struct restore {
 	struct command *cmd;   /* the `begin` or `commit` that is being carried out; NULL: none */
 	char session[40];
 	enum backup_mode mode;
-	bool dry_run, preview, offers_copy, asks;
+	bool dry_run, preview, offers_copy;
+	bool knows_profiles;
 	bool overwrites; /* something that exists is changed or deleted */
-	struct restore_summary *summary, *losses;
-	struct restore_summary *armed, *created_armed, *locked;
+	struct restore_summary *summary, *losses, *kept;
+	struct comeback_held deployments;
 	json *copy_nodes;   /* NULL: the copy needs the whole database */
 	char *last_changed; /* the kind and name of the object that was counted last */
-	uint32_t next_node; /* in the search for losses and armed nodes */
+	uint32_t next_node; /* in the search for losses */
 	bool summarized;    /* the summaries have all changes */
 	bool changed;	    /* a node, group or account was written */
 	uint64_t deletes;   /* the most objects that may be deleted */
@@ -146,9 +147,8 @@ static void restore_done(void *work)
 	json_free(r->copy_nodes);
 	restore_summary_free(r->summary);
 	restore_summary_free(r->losses);
-	restore_summary_free(r->armed);
-	restore_summary_free(r->created_armed);
-	restore_summary_free(r->locked);
+	restore_summary_free(r->kept);
+	comeback_held_done(&r->deployments);
 	free(r->last_changed);
 	if (r->entry)
 		history_release(r->entry);
@@ -201,12 +201,11 @@ static void restore_on_loss(const char *node, const char *attribute, const char 
 	restore_summary_add(r->losses, "node", node, what);
 }
 
-static void restore_on_locked(const char *kind, const char *name, void *arg)
+static void restore_on_held(const char *kind, const char *name, const char *attribute, void *arg)
 {
 	struct restore *r = arg;
 
-	restore_summary_add(
-		r->locked, kind, name, "locked, so the lock and the deployment state are kept");
+	restore_summary_add(r->kept, kind, name, attribute);
 }
 
 /* Counts each node and group that is created or changed once. The changes of an object are adjacent. */
@@ -222,10 +221,9 @@ static void restore_count(struct restore *r, const char *kind, const char *name,
 		r->counts.nodes++;
 	else if (text_eq(kind, "group"))
 		r->counts.groups++;
-	/* Only a copy of everything can delete what the restore creates. */
-	if (text_eq(change, BACKUP_CREATED) || r->counts.nodes > COPY_NODES_MAX)
+	if (r->counts.nodes > COPY_NODES_MAX)
 		json_free(TAKE(r->copy_nodes));
-	if (r->copy_nodes)
+	if (r->copy_nodes && !text_eq(change, BACKUP_CREATED))
 		json_add_str(r->copy_nodes, name);
 }
 
@@ -238,10 +236,6 @@ static void restore_on_change(const char *kind, const char *name, const char *ch
 		restore_summary_add_change(r->summary, kind, name, change);
 	r->overwrites |= restore_overwrites(r, kind, change);
 	restore_count(r, kind, name, change);
-	if (text_eq(kind, "node") && text_eq(change, BACKUP_CREATED) &&
-		backup_arms(r->backup, command_db(r->cmd, NULL), name))
-		restore_summary_add(
-			r->created_armed, kind, name, "created, and armed for deployment");
 	if (!r->preview)
 		return;
 	/* those of an upload have to wait for its commit */
@@ -367,10 +361,11 @@ static int restore_unlock(struct restore *r, const json *message, struct err *er
 	return 0;
 }
 
-static bool restore_same_secret(const char *key, const char *sealed, const char *clear, void *arg)
+static bool restore_same_secret(
+	const char *key, const char *sealed, const char *clear, const void *site)
 {
-	const struct restore *r = arg;
-	const struct bundle *bundle = r->env->rt->identity->bundle;
+	const struct command_env *env = site;
+	const struct bundle *bundle = env->rt->identity->bundle;
 	CLEANUP(secret_freep) char *here = NULL;
 	size_t len;
 
@@ -380,12 +375,18 @@ static bool restore_same_secret(const char *key, const char *sealed, const char 
 
 static int restore_read_options(struct restore *r, const json *mode, struct err *err)
 {
-	struct backup_options options = {.preview = restore_on_change, .arg = r};
+	struct backup_options options = {.preview = restore_on_change,
+		.held = restore_on_held,
+		.deployments = &r->deployments,
+		.arg = r,
+		.same_secret = restore_same_secret,
+		.is_diskless = profiles_is_diskless,
+		.site = r->env};
 	const json *object = json_is_object(mode) ? mode : NULL;
 	const char *only;
 
 	if (json_bool_or(object, "preview", false, &r->preview, err) < 0 ||
-		json_bool_or(object, "keep_managers", false, &options.keep_state, err) < 0 ||
+		json_bool_or(object, "keep_managers", false, &options.keep_managers, err) < 0 ||
 		json_bool_or(object, "config", false, &options.config, err) < 0 ||
 		json_bool_or(object, "strict", false, &r->reader.strict, err) < 0 ||
 		json_bool_or(object, "keep_users", false, &r->reader.keeps_users, err) < 0 ||
@@ -398,8 +399,6 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		(object && r->mode == BACKUP_ADD))
 		return err_set(err, -EINVAL,
 			"'only' requires the mode \"merge\", and \"add\" takes no options");
-	options.locked = restore_on_locked;
-	options.same_secret = restore_same_secret;
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
 	if (only)
@@ -418,7 +417,7 @@ static void restore_begin(struct command *cmd)
 	usec_t age;
 	const struct db *db = command_current_db(env, &age, &err);
 	enum backup_mode mode = BACKUP_INTO_EMPTY;
-	bool without, dry_run, confluent, offers_copy, asks, exact;
+	bool without, dry_run, confluent, offers_copy, exact;
 	const char *uuid = NULL;
 	int rc = db ? restore_read_mode(message, &mode, &err) : -EAGAIN;
 
@@ -430,8 +429,6 @@ static void restore_begin(struct command *cmd)
 		rc = json_bool_or(message, "confluent", false, &confluent, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "offers_copy", false, &offers_copy, &err);
-	if (rc == 0)
-		rc = json_bool_or(message, "asks", false, &asks, &err);
 	if (rc == 0)
 		rc = json_bool_or(message, "exact", false, &exact, &err);
 	if (rc == 0)
@@ -447,12 +444,9 @@ static void restore_begin(struct command *cmd)
 	r->mode = mode;
 	r->dry_run = dry_run;
 	r->offers_copy = offers_copy;
-	r->asks = asks;
 	r->summary = restore_summary_new();
 	r->losses = restore_summary_new();
-	r->armed = restore_summary_new();
-	r->created_armed = restore_summary_new();
-	r->locked = restore_summary_new();
+	r->kept = restore_summary_new();
 	r->snapshot_request =
 		text_eq(json_text(json_get(message, "step")), "snapshot") ? message : NULL;
 	snprintf(r->session, sizeof(r->session), "%016" PRIx64 "%016" PRIx64, random_u64(),
@@ -540,12 +534,19 @@ static void restore_add(struct command *cmd, const json *message)
 
 /* ---- commit ---- */
 
+/* Returns the argument of `collective undo`, which the caller frees. NULL: nothing was written. */
+static char *restore_label(const struct restore *r)
+{
+	return r->changed ? undo_label(r->env->parts->history, r->entry) : NULL;
+}
+
 static void restore_succeed(struct command *cmd)
 {
 	struct restore *r = cmd->work;
 	CLEANUP(freep) char *nodes = restore_report_status(r->mode, r->dry_run, &r->counts);
 	CLEANUP(freep) char *accounts = restore_accounts_describe(r->accounts, r->dry_run);
 	CLEANUP(freep) char *status = xasprintf("%s%s", nodes, accounts);
+	CLEANUP(freep) char *label = restore_label(r);
 	const struct db *db = command_db(cmd, NULL);
 	json *reply = TAKE(r->answer);
 
@@ -554,6 +555,7 @@ static void restore_succeed(struct command *cmd)
 	if (db)
 		json_set_i64(reply, "revision", db_revision(db));
 	json_set_bool(reply, "changed", r->changed);
+	json_set_str(reply, "undo", label);
 	if (!r->dry_run)
 		log_info("restore", "%s", status);
 	json_set_str(reply, "status", status);
@@ -582,6 +584,24 @@ static void restore_write(struct restore *r, struct plan *plan, command_written_
 
 static void restore_write_next(struct command *cmd);
 
+/* The revision of the entry is that of its last write. */
+static void restore_note_revision(struct restore *r, const struct plan_outcome *outcome)
+{
+	r->entry->revision = MAX(r->entry->revision, outcome->revision);
+}
+
+static void restore_fail_midway(struct restore *r, const char *why)
+{
+	CLEANUP(freep) char *label = restore_label(r);
+
+	log_warning("restore", "the restore is incomplete: %s", why);
+	if (label)
+		command_failf(
+			r->cmd, "%s; to undo what was written: collective undo %s", why, label);
+	else
+		command_fail(r->cmd, why);
+}
+
 static void restore_on_written(struct command *cmd, int rc, const char *why, struct plan *plan)
 {
 	struct restore *r = cmd->work;
@@ -590,6 +610,7 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 	CLEANUP(freep) char *text = NULL;
 
 	plan_outcome(plan, &outcome);
+	restore_note_revision(r, &outcome);
 	r->changed |= outcome.revision != 0;
 	if (rc == 0) {
 		restore_write_next(cmd);
@@ -601,8 +622,7 @@ static void restore_on_written(struct command *cmd, int rc, const char *why, str
 		r->mode != BACKUP_REPLACE ? ""
 		: r->delete_nodes	  ? "; nothing was deleted"
 				  : "; some objects that are not in the backup were not deleted");
-	log_warning("restore", "the restore is incomplete: %s", text);
-	command_fail(r->cmd, text);
+	restore_fail_midway(r, text);
 }
 
 static void restore_on_backup_written(
@@ -612,6 +632,17 @@ static void restore_on_backup_written(
 
 	plan_restored(plan, &r->counts.nodes, &r->counts.groups);
 	restore_on_written(cmd, rc, why, plan);
+}
+
+static void restore_on_recorded(struct command *cmd, int rc, const char *why, struct plan *plan)
+{
+	struct plan_outcome outcome;
+
+	if (rc < 0)
+		log_warning("restore", "the history may call the restore incomplete: %s", why);
+	plan_outcome(plan, &outcome);
+	restore_note_revision(cmd->work, &outcome);
+	restore_succeed(cmd);
 }
 
 /* Call it when the backup is in etcd, and after each deletion: makes the next one, or ends the command. */
@@ -635,7 +666,7 @@ static void restore_write_next(struct command *cmd)
 		CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
 
 		restore_set_outcome(r, status);
-		command_record(r->cmd, TAKE(r->entry), restore_succeed);
+		restore_write(r, plan_new_empty(), restore_on_recorded);
 		return;
 	}
 	if (command_awaits_current(cmd, restore_write_next))
@@ -643,7 +674,7 @@ static void restore_write_next(struct command *cmd)
 	db = command_current_db(r->env, &age, &err);
 	if (!db || plan_new_group_delete(&plan, db, NULL, r->delete_groups[r->at++], &err) < 0) {
 		err_wrap(&err, 0, "some objects that are not in the backup were not deleted");
-		command_fail(r->cmd, err.text);
+		restore_fail_midway(r, err.text);
 		return;
 	}
 	restore_write(r, plan, restore_on_written);
@@ -703,9 +734,10 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	}
 	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
 	restore_answer_lines(r, "lost_secrets", r->losses);
-	restore_answer_lines(r, "armed", r->armed);
-	restore_answer_lines(r, "created_armed", r->created_armed);
-	restore_answer_lines(r, "locked", r->locked);
+	restore_answer_lines(r, "kept", r->kept);
+	if (r->deployments.n)
+		comeback_each_command(&r->deployments, restore_report_add,
+			json_set(r->answer, "deploy", json_new_array()));
 	if (!r->dry_run && (r->overwrites || r->mode != BACKUP_INTO_EMPTY))
 		restore_answer_lines(r, "effects", r->summary);
 	restore_copy_gone_groups(r);
@@ -731,21 +763,20 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		command_reply(r->cmd, TAKE(r->answer));
 		return;
 	}
-	if (r->asks && (json_at(r->answer, "armed") || json_at(r->answer, "created_armed"))) {
-		json_set_bool(r->answer, "needs_consent", true);
-		command_reply(r->cmd, TAKE(r->answer));
-		return;
-	}
 	restore_audit(r);
 	r->entry = command_entry(r->cmd, HISTORY_RESTORED, NULL, NULL);
 	r->entry->lists[HISTORY_WHAT] = restore_summary_join(r->summary, HISTORY_LIST_MAX);
 	r->entry->began = db_revision(db);
+	r->entry->restores = true;
 	restore_set_outcome(r, "not completed");
 	if (r->counts.deleted_nodes) {
+		struct history_entry *removal =
+			command_entry(r->cmd, HISTORY_REMOVED, NULL, "restore --replace");
+
+		history_hold(r->entry);
+		removal->with = r->entry;
 		r->delete_nodes = plan_new_node_delete_names(names, r->counts.deleted_nodes);
-		plan_set_history(r->delete_nodes,
-			command_entry(r->cmd, HISTORY_REMOVED, NULL, "restore --replace"),
-			history_release);
+		plan_set_history(r->delete_nodes, removal, history_release);
 	}
 	log_info("restore", "%zu nodes and %zu groups are being restored",
 		backup_node_count(r->backup), backup_group_count(r->backup));
@@ -762,11 +793,7 @@ static bool restore_prepare(struct restore *r, const struct db *db)
 	if (backup_problem_count(r->backup) > 0)
 		return false;
 	if (r->overwrites && !r->summarized && bitset_next(db_nodes(db), r->next_node, &node)) {
-		const char *name = db_node_name(db, node);
-
 		backup_each_loss(r->backup, db, node, restore_on_loss, r);
-		if (backup_arms(r->backup, db, name))
-			restore_summary_add(r->armed, "node", name, "armed for deployment");
 		r->next_node = node + 1;
 		return true;
 	}
@@ -774,8 +801,7 @@ static bool restore_prepare(struct restore *r, const struct db *db)
 		r->write_accounts = restore_accounts_plan(r->accounts);
 	r->summarized = true;
 	return restore_summary_fold(r->losses) || restore_summary_fold(r->summary) ||
-	       restore_summary_fold(r->armed) || restore_summary_fold(r->created_armed) ||
-	       restore_summary_fold(r->locked);
+	       restore_summary_fold(r->kept);
 }
 
 static void restore_check(struct command *cmd)
@@ -790,6 +816,11 @@ static void restore_check(struct command *cmd)
 		return;
 	if (!db) {
 		command_fail(r->cmd, err.text);
+		return;
+	}
+	if (!r->knows_profiles && backup_has_deployments(r->backup)) {
+		r->knows_profiles = true;
+		profiles_await(cmd, restore_check);
 		return;
 	}
 	while (restore_prepare(r, db)) {

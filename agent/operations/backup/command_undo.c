@@ -12,22 +12,23 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "backup/profiles.h"
 #include "backup/restore_report.h"
 #include "backup/restore_summary.h"
+#include "backup/undo_accounts.h"
 #include "backup/undo_choice.h"
 #include "backup/undo_reader.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "check/check.h"
 #include "cluster/snapshot_keys.h"
 #include "command/env.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
+#include "database/database.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
-#include "installers/recorder.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
@@ -56,7 +57,6 @@ struct undoing {
 	bool dry_run;
 	struct etcd_call *call;
 	usec_t deadline;
-	usec_t began;
 	struct undo_choice choice;
 	struct history_archive *archive;
 	struct history_entry *entry;
@@ -64,11 +64,14 @@ struct undoing {
 	struct loading *loading; /* belongs to the job */
 	struct keyset *keys;
 	struct undo *undo;
+	struct undo_accounts *accounts;
+	bool restores; /* a restore is among the commands */
+	bool wrote_accounts;
 	struct undo_reader *reader;
 	json *changes; /* of a dry run, not sent yet */
 	size_t changes_bytes;
 	struct restore_summary *summary, *kept;
-	struct noderange_list nodes, groups; /* that change */
+	struct noderange_list nodes, groups, users, usergroups; /* that change */
 	size_t renamed, reported;
 	int64_t revision; /* of its last write; 0: there was none */
 };
@@ -81,12 +84,15 @@ static void undo_done(void *work)
 	worker_forget(u->job);
 	undo_reader_free(u->reader);
 	undo_free(u->undo);
+	undo_accounts_free(u->accounts);
 	keyset_free(u->keys);
 	json_free(u->changes);
 	restore_summary_free(u->summary);
 	restore_summary_free(u->kept);
 	noderange_list_done(&u->nodes);
 	noderange_list_done(&u->groups);
+	noderange_list_done(&u->users);
+	noderange_list_done(&u->usergroups);
 	history_archive_free(u->archive);
 	undo_choice_done(&u->choice);
 	if (u->entry)
@@ -122,41 +128,48 @@ static void undo_refuse(struct command *cmd, int rc, const char *why)
 			json_set_i64(gone, "revision", target->created);
 		else
 			json_set_seconds(gone, "at", target->at);
+		if (target && target->kind == HISTORY_RESTORED)
+			json_set_str(
+				gone, "copy_on", *target->origin ? target->origin : target->by);
 		command_send(cmd, "gone", gone);
 	}
 	command_fail(cmd, why);
 }
 
 /* "200 nodes are back, 1 group is removed"; the caller frees it. NULL: nothing was done. */
-static char *undo_status(const struct undo *undo)
+static char *undo_status(const struct undoing *u)
 {
 	static const char *const results[UNDO_ACTIONS] = {
 		[UNDO_CREATE] = "back", [UNDO_CHANGE] = "changed back", [UNDO_DELETE] = "removed"};
 	CLEANUP(buf_done) struct buf text = BUF_INIT(1024);
 
 	for (enum undo_action action = UNDO_CREATE; action < UNDO_ACTIONS; action++) {
-		for (int node = 1; node >= 0; node--) {
-			const size_t n = undo_count(undo, node, action);
+		const struct {
+			const char *noun;
+			size_t n;
+		} counts[] = {
+			{"node", undo_count(u->undo, true, action)},
+			{"group", undo_count(u->undo, false, action)},
+			{"user", undo_accounts_count(u->accounts, "user", action)},
+			{"user group", undo_accounts_count(u->accounts, "usergroup", action)},
+			{"UUID", undo_accounts_count(u->accounts, "UUID", action)},
+		};
 
-			if (n)
-				(void)!buf_printf(&text, "%s%zu %s%s %s", text.len ? ", " : "", n,
-					node ? "node" : "group", n == 1 ? " is" : "s are",
-					results[action]);
+		for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
+			if (counts[i].n)
+				(void)!buf_printf(&text, "%s%zu %s%s %s", text.len ? ", " : "",
+					counts[i].n, counts[i].noun,
+					counts[i].n == 1 ? " is" : "s are", results[action]);
 		}
 	}
 	return text.len ? buf_take(&text) : NULL;
-}
-
-static void undo_on_deployment(const char *command, void *arg)
-{
-	json_add_str(arg, command);
 }
 
 static void undo_reply(struct command *cmd)
 {
 	const struct history *history = cmd->env->parts->history;
 	struct undoing *u = cmd->work;
-	CLEANUP(freep) char *status = u->revision ? undo_status(u->undo) : NULL;
+	CLEANUP(freep) char *status = u->revision ? undo_status(u) : NULL;
 	json *reply = command_status_json(status ? status : "nothing was changed");
 	json *kept = json_set(reply, "kept", json_clone(restore_summary_lines(u->kept)));
 	const json *line;
@@ -165,7 +178,7 @@ static void undo_reply(struct command *cmd)
 		json_add(kept, json_clone(line));
 	json_set(reply, "command", undo_choice_to_json(&u->choice, clock_wall()));
 	undo_each_deployment(
-		u->undo, undo_on_deployment, json_set(reply, "deploy", json_new_array()));
+		u->undo, restore_report_add, json_set(reply, "deploy", json_new_array()));
 	json_set_bool(reply, "changed", u->revision);
 	if (u->revision) {
 		CLEANUP(freep) char *redo = NULL;
@@ -196,12 +209,13 @@ static void undo_finish(struct command *cmd)
 			return;
 		}
 	}
+	undo_accounts_each_kept(u->accounts, undo_on_kept, u->kept);
 	undo_reply(cmd);
 }
 
 /* ---- writing ---- */
 
-static void undo_rename_next(struct command *cmd);
+static void undo_write_next(struct command *cmd);
 
 static void undo_fail_midway(struct command *cmd, const char *why)
 {
@@ -223,7 +237,7 @@ static void undo_on_written(struct command *cmd, int rc, const char *why, struct
 		undo_fail_midway(cmd, report);
 		return;
 	}
-	undo_rename_next(cmd);
+	undo_write_next(cmd);
 }
 
 static void undo_write(struct command *cmd, struct plan *plan)
@@ -235,15 +249,19 @@ static void undo_write(struct command *cmd, struct plan *plan)
 	command_write(cmd, plan, undo_on_written);
 }
 
-static void undo_rename_next(struct command *cmd)
+/* After the nodes and groups come the accounts, and then the renames of groups. */
+static void undo_write_next(struct command *cmd)
 {
 	struct undoing *u = cmd->work;
 	struct err err = {""};
 	const struct db *db = command_db(cmd, &err);
 	const char *from, *to;
-	struct plan *plan;
+	struct plan *plan = u->wrote_accounts ? NULL : undo_accounts_plan(u->accounts);
 
-	if (!undo_next_rename(u->undo, &u->renamed, &from, &to))
+	u->wrote_accounts = true;
+	if (plan)
+		undo_write(cmd, plan);
+	else if (!undo_next_rename(u->undo, &u->renamed, &from, &to))
 		undo_finish(cmd);
 	else if (!db || plan_new_group_rename(&plan, db, NULL, from, to, &err) < 0)
 		undo_fail_midway(cmd, err.text);
@@ -273,10 +291,13 @@ static void undo_make_entry(struct command *cmd)
 
 	u->entry = command_entry(cmd, HISTORY_CHANGED, NULL, NULL);
 	u->entry->undoes = u->choice.target->revision;
+	u->entry->restores = u->restores;
 	lists = u->entry->lists;
 	lists[HISTORY_WHAT] = xasprintf("undo of %s", subject);
 	u->entry->continues = undo_first_run(cmd->env->parts->history, u->entry);
-	if (u->choice.range) {
+	if (u->choice.range || u->restores) {
+		lists[HISTORY_USERS] = undo_fold(&u->users);
+		lists[HISTORY_USERGROUPS] = undo_fold(&u->usergroups);
 		lists[HISTORY_NODES] = undo_fold(&u->nodes);
 		lists[HISTORY_GROUPS] = undo_fold(&u->groups);
 		return;
@@ -347,24 +368,29 @@ static bool undo_on_undone(int64_t revision, void *arg)
 	return undo_was_running(&u->choice, cmd->env->parts->history, revision);
 }
 
-static bool undo_on_diskless(const char *profile, void *arg)
+/* Returns NULL for the UUID. */
+static struct noderange_list *undo_list_of(struct undoing *u, const char *kind)
 {
-	const struct command *cmd = arg;
-	const struct recorder *recorder = cmd->env->parts->recorder;
-
-	return recorder && recorder_is_diskless(recorder, profile);
+	if (text_eq(kind, "node"))
+		return &u->nodes;
+	if (text_eq(kind, "group"))
+		return &u->groups;
+	if (text_eq(kind, "user"))
+		return &u->users;
+	return text_eq(kind, "usergroup") ? &u->usergroups : NULL;
 }
 
 static void undo_on_change(const char *kind, const char *name, const char *change, void *arg)
 {
 	struct command *cmd = arg;
 	struct undoing *u = cmd->work;
+	struct noderange_list *list = undo_list_of(u, kind);
 	uint32_t number;
 
 	if (!u->dry_run) {
 		restore_summary_add_change(u->summary, kind, name, change);
-		(void)!noderange_list_add(text_eq(kind, "node") ? &u->nodes : &u->groups, name,
-			strlen(name), &number);
+		if (list)
+			(void)!noderange_list_add(list, name, strlen(name), &number);
 		return;
 	}
 	if (!u->changes)
@@ -391,7 +417,8 @@ static void undo_check_some(struct command *cmd)
 		command_fail(cmd, err.text);
 		return;
 	}
-	while (undo_check(u->undo, db) || restore_summary_fold(u->summary)) {
+	while (undo_check(u->undo, db) || undo_accounts_check(u->accounts) ||
+		restore_summary_fold(u->summary)) {
 		if (!undo_has_time(cmd, began)) {
 			command_later(cmd, undo_check_some);
 			return;
@@ -410,18 +437,15 @@ static void undo_check_some(struct command *cmd)
 
 /* ---- reading ---- */
 
-/* Whether a profile is diskless is read from its files. If these hang, the last result counts. */
-static void undo_on_profiles(struct command *cmd, bool late UNUSED)
+static int undo_on_write(const struct undo_write *write, void *arg)
 {
-	const struct undoing *u = cmd->work;
+	const struct command *cmd = arg;
+	struct undoing *u = cmd->work;
 
-	if (check_refresh(cmd->env->check, u->began) ||
-		loop_now(cmd->env->rt->loop) >= u->began + CATCH_UP) {
-		command_waited(cmd);
-		command_later(cmd, undo_check_some);
-	} else {
-		loop_timer_after(cmd->deadline, CATCH_UP_POLL);
-	}
+	u->restores |= write->restores;
+	if (keys_has_flag(write->key, strlen(write->key), KEYS_ACCOUNT))
+		return undo_accounts_add(u->accounts, write);
+	return undo_add(u->undo, write);
 }
 
 static void undo_fail_to_read(struct command *cmd, int rc, const char *why)
@@ -447,7 +471,7 @@ static void undo_on_read(int rc, const char *why, void *arg)
 	if (rc < 0)
 		undo_fail_to_read(cmd, rc, why);
 	else if (undo_has_profiles(u->undo))
-		command_wait(cmd, undo_on_profiles, CATCH_UP_POLL);
+		profiles_await(cmd, undo_check_some);
 	else
 		command_later(cmd, undo_check_some);
 }
@@ -473,19 +497,22 @@ static void undo_on_keys(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
 	struct undoing *u = cmd->work;
+	const struct undo_env env = {.unseal = undo_on_open,
+		.moved = undo_on_moved,
+		.undone = undo_on_undone,
+		.preview = undo_on_change,
+		.arg = cmd,
+		.is_diskless = profiles_is_diskless,
+		.site = cmd->env,
+		.repeated = !u->choice.range && u->choice.target->continues};
 
 	u->job = NULL;
 	if (command_refused(cmd, rc, why))
 		return;
 	u->keys = TAKE(u->loading->keys);
-	u->undo = undo_new(&(struct undo_env){.unseal = undo_on_open,
-		.moved = undo_on_moved,
-		.undone = undo_on_undone,
-		.is_diskless = undo_on_diskless,
-		.preview = undo_on_change,
-		.arg = cmd,
-		.repeated = !u->choice.range && u->choice.target->continues});
-	undo_reader_start(u->reader, u->undo, undo_on_read, cmd);
+	u->undo = undo_new(&env);
+	u->accounts = undo_accounts_new(database_accounts(cmd->env->database), &env);
+	undo_reader_start(u->reader, undo_on_write, undo_on_read, cmd);
 }
 
 /* ---- choosing ---- */
@@ -681,7 +708,6 @@ void command_undo(struct command *cmd, const json *message)
 		command_fail(cmd, err.text);
 		return;
 	}
-	u->began = loop_now(cmd->env->rt->loop);
 	u->summary = restore_summary_new();
 	u->kept = restore_summary_new();
 	cmd->ends_with_client = cmd->endless = true;

@@ -4,6 +4,7 @@ agent_libagent_a_SOURCES += \
 	%D%/command_snapshot.c \
 	%D%/command_undo.c \
 	%D%/dump_entry.c %D%/dump_entry.h \
+	%D%/profiles.c %D%/profiles.h \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
@@ -12,5 +13,6 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_summary.c %D%/restore_summary.h \
 	%D%/restore_trial.c %D%/restore_trial.h \
 	%D%/snapshot_contents.c %D%/snapshot_contents.h \
+	%D%/undo_accounts.c %D%/undo_accounts.h \
 	%D%/undo_choice.c %D%/undo_choice.h \
 	%D%/undo_reader.c %D%/undo_reader.h

@@ -85,12 +85,38 @@ static const char *shown_role(const json *role)
 	return json_text(role) ? json_text(role) : "(none)";
 }
 
-/* For the preview and the history. Any attribute but the role may be a credential, so no other value is shown. */
+json *restore_accounts_changes(const json *from, const json *to, bool keeps_password)
+{
+	CLEANUP(json_wipep) json *all = json_clone(to);
+	json *changes = json_new_array();
+	const json *it;
+
+	json_foreach (it, from) {
+		if (!json_get(all, json_name(it)))
+			json_set_bool(all, json_name(it), false);
+	}
+	json_foreach (it, all) {
+		const json *old = json_get(from, json_name(it));
+		bool password = text_eq(json_name(it), ACCOUNT_HASH);
+
+		if (json_equal(old, it) || text_eq(json_name(it), "id") ||
+			(password && keeps_password))
+			continue;
+		if (text_eq(json_name(it), "role"))
+			command_note(changes, "role: %s -> %s", shown_role(old), shown_role(it));
+		else
+			command_note(changes, "%s: changed", password ? "password" : json_name(it));
+	}
+	return changes;
+}
+
+/* For the preview and the history. */
 static void report_account(struct restore_accounts *r, enum account_kind kind, const char *name,
 	const json *attributes, bool keeps_password)
 {
 	CLEANUP(json_wipep) json *here = NULL;
 	CLEANUP(json_wipep) json *merged = NULL;
+	CLEANUP(json_freep) json *changes = NULL;
 	const json *it;
 	int64_t revision;
 
@@ -99,24 +125,9 @@ static void report_account(struct restore_accounts *r, enum account_kind kind, c
 		report_created(r, kind, name, merged);
 		return;
 	}
-	json_foreach (it, here) {
-		if (!json_get(merged, json_name(it)))
-			json_set_bool(merged, json_name(it), false);
-	}
-	json_foreach (it, merged) {
-		const json *old = json_get(here, json_name(it));
-		bool password = text_eq(json_name(it), ACCOUNT_HASH);
-		CLEANUP(freep) char *text = NULL;
-
-		if (json_equal(old, it) || text_eq(json_name(it), "id") ||
-			(password && keeps_password))
-			continue;
-		if (text_eq(json_name(it), "role"))
-			text = xasprintf("role: %s -> %s", shown_role(old), shown_role(it));
-		else
-			text = xasprintf("%s: changed", password ? "password" : json_name(it));
-		backup_report(r->reader->backup, account_noun(kind), name, text);
-	}
+	changes = restore_accounts_changes(here, merged, keeps_password);
+	json_foreach (it, changes)
+		backup_report(r->reader->backup, account_noun(kind), name, json_text(it));
 }
 
 /* Checks a new name and a changed role as a command does, and completes an abbreviated role. Removes the mark. */

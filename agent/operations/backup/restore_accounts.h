@@ -32,6 +32,9 @@ size_t restore_accounts_deleted(const struct restore_accounts *r);
 /* Adds "users", "usergroups" and "other_uuid" to the answer. existing, differences: its parts in mode "add", else NULL. */
 void restore_accounts_answer(
 	const struct restore_accounts *r, json *answer, json *existing, json *differences);
+/* Returns an array of texts about the differences between two records. Any attribute but the role may be a credential, so no
+ * other value is shown. */
+json *restore_accounts_changes(const json *from, const json *to, bool keeps_password);
 /* "; restored 2 users and 1 user group", or ""; new. */
 char *restore_accounts_describe(const struct restore_accounts *r, bool dry_run);
 

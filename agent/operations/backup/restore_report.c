@@ -42,7 +42,7 @@ char *restore_report_reason(const char *snapshot, enum backup_mode mode, const c
 		outcome);
 }
 
-static void report_add(const char *text, void *arg)
+void restore_report_add(const char *text, void *arg)
 {
 	json_add_str(arg, text);
 }
@@ -83,7 +83,8 @@ json *restore_report_problems(const struct backup *backup)
 	json *answer = json_new_object();
 
 	json_set_str(answer, "error", text);
-	backup_each_problem(backup, report_add, json_set(answer, "problems", json_new_array()));
+	backup_each_problem(
+		backup, restore_report_add, json_set(answer, "problems", json_new_array()));
 	report_more(answer, n);
 	return answer;
 }
@@ -103,7 +104,8 @@ json *restore_report_findings(
 		json_set_number(existing, "nodes", (int64_t)backup_existing_count(backup, true));
 		json_set_number(existing, "groups", (int64_t)backup_existing_count(backup, false));
 		differences = json_set(answer, "differences", json_new_array());
-		report_more(answer, backup_each_difference(backup, report_add, differences));
+		report_more(
+			answer, backup_each_difference(backup, restore_report_add, differences));
 	}
 	restore_accounts_answer(accounts, answer, existing, differences);
 	return answer;

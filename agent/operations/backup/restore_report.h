@@ -15,6 +15,8 @@ struct restore_counts {
 
 /* "restored 3 nodes and 1 group" */
 char *restore_report_status(enum backup_mode mode, bool dry_run, const struct restore_counts *n);
+/* A callback that adds the text to the array in arg. */
+void restore_report_add(const char *text, void *arg);
 /* A row of "changes". */
 json *restore_report_change(const char *kind, const char *name, const char *change);
 /* The whole answer for a backup with problems. */

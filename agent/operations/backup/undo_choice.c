@@ -32,8 +32,8 @@ static const char *const instead[HISTORY_KINDS] = {
 	[HISTORY_INVITED] = "run collective invite --revoke",
 	[HISTORY_JOINED] = "run collective delete",
 	[HISTORY_DELETED] = "invite the server again",
-	[HISTORY_RESTORED] = "run the line that it printed after \"To undo this restore\", or "
-			     "restore an earlier backup",
+	[HISTORY_RESTORED] = "a release before 0.9.0 has run it, so restore its copy in "
+			     "before-restore, or an earlier backup",
 };
 
 static bool is_command(const struct history_entry *entry)
@@ -75,6 +75,8 @@ static char *undo_describe(const struct history_entry *entry)
 	CLEANUP(freep) char *subject = NULL;
 	const char *what = entry->lists[HISTORY_WHAT];
 
+	if (entry->kind == HISTORY_RESTORED && entry->reason)
+		return xasprintf("restore %s", entry->reason);
 	if (entry->kind != HISTORY_CHANGED)
 		return history_cause(entry);
 	json_remove(object, "actor");
@@ -102,6 +104,8 @@ static const char *typed_on(const struct history_entry *entry)
 
 static bool is_undoable(const struct history_entry *entry)
 {
+	if (entry->restores)
+		return true;
 	return entry->kind == HISTORY_CHANGED &&
 	       (entry->lists[HISTORY_NODES] || entry->lists[HISTORY_GROUPS]);
 }
@@ -337,6 +341,8 @@ static void choice_note_left_out(struct undo_choice *c, const struct history_ent
 	const bool accounts = entry->lists[HISTORY_USERS] || entry->lists[HISTORY_USERGROUPS];
 	CLEANUP(freep) char *line = NULL;
 
+	if (entry->restores)
+		return;
 	if (entry->kind == HISTORY_RESTORED)
 		line = xasprintf("the restore of revision %" PRId64 ": %s", entry->revision,
 			instead[entry->kind]);

@@ -26,12 +26,14 @@
 struct reading {
 	int64_t before, after;
 	char *prefix;
+	bool account; /* the prefix is the only key */
+	bool restores;
 };
 
 struct undo_reader {
 	struct etcd *etcd;
 	const char *prefix;
-	struct undo *undo;
+	undo_write_fn *take;
 	undo_read_fn *done;
 	void *arg;
 	struct etcd_call *call;
@@ -61,19 +63,39 @@ struct adding {
 	struct undo_reader *reader;
 	const char *folder;
 	int64_t before, after;
+	bool restores;
 };
+
+/* Takes the prefix. */
+static void adding_reading(const struct adding *a, char *prefix, bool account)
+{
+	struct undo_reader *r = a->reader;
+
+	r->readings = xgrow(r->readings, r->n_readings, sizeof(*r->readings));
+	r->readings[r->n_readings++] =
+		(struct reading){a->before, a->after, prefix, account, a->restores};
+	r->memory += 2 * sizeof(*r->readings) + strlen(prefix);
+}
+
+static void adding_accounts(const struct adding *a, const char *keys)
+{
+	CLEANUP(freep) char *copy = xstrdup_null(keys);
+	char *rest = copy;
+	const char *key;
+
+	while (rest && (key = text_take_word(&rest, "\n"))) {
+		if (keys_has_flag(key, strlen(key), KEYS_ACCOUNT))
+			adding_reading(a, xstrdup(key), true);
+	}
+}
 
 /* name NULL: the whole folder. */
 static bool adding_on_name(const char *name, void *arg)
 {
 	const struct adding *a = arg;
-	struct undo_reader *r = a->reader;
-	char *prefix = name ? xasprintf("%s%s/", a->folder, name) : xstrdup(a->folder);
 
-	r->readings = xgrow(r->readings, r->n_readings, sizeof(*r->readings));
-	r->readings[r->n_readings++] = (struct reading){a->before, a->after, prefix};
-	r->memory += 2 * sizeof(*r->readings) + strlen(prefix);
-	return r->memory > MEMORY_MAX;
+	adding_reading(a, name ? xasprintf("%s%s/", a->folder, name) : xstrdup(a->folder), false);
+	return a->reader->memory > MEMORY_MAX;
 }
 
 static void adding_lists(struct adding a, const char *names, const char *new_names)
@@ -90,8 +112,8 @@ static void adding_lists(struct adding a, const char *names, const char *new_nam
 static int reader_add_transaction(
 	struct undo_reader *r, struct history_entry *entry, struct err *err)
 {
-	struct adding a = {
-		r, entry->objects ? "" : KEY_GROUPS, entry->revision - 1, entry->revision};
+	struct adding a = {r, entry->objects ? "" : KEY_GROUPS, entry->revision - 1,
+		entry->revision, entry->restores};
 
 	r->transactions = xgrow(r->transactions, r->n_transactions, sizeof(*r->transactions));
 	r->transactions[r->n_transactions++] = entry->revision;
@@ -100,6 +122,7 @@ static int reader_add_transaction(
 		change_list_any(entry->objects, adding_on_name, &a);
 	else
 		adding_lists(a, entry->lists[HISTORY_GROUPS], entry->lists[HISTORY_NEW_GROUPS]);
+	adding_accounts(&a, entry->accounts);
 	if (entry->created < entry->revision) {
 		history_hold(entry);
 		r->unfinished = xgrow(r->unfinished, r->n_unfinished, sizeof(*r->unfinished));
@@ -112,7 +135,8 @@ static int reader_add_transaction(
 int undo_reader_add(struct undo_reader *r, struct history_entry *entry, struct err *err)
 {
 	if (!entry->objects)
-		adding_lists((struct adding){r, KEY_NODES, entry->created - 1, entry->revision},
+		adding_lists(
+			(struct adding){r, KEY_NODES, entry->created - 1, entry->revision, false},
 			entry->lists[HISTORY_NODES], entry->lists[HISTORY_NEW_NODES]);
 	return reader_add_transaction(r, entry, err);
 }
@@ -142,15 +166,21 @@ static int reader_take_key(
 	const struct etcd_kv *kv = after ? after : before;
 	const int64_t revision = after ? after->mod_revision : reading->after;
 	const char *key = text_after(kv->key, r->prefix);
+	const struct undo_write write = {.key = key,
+		.before = before ? before->value : NULL,
+		.after = after ? after->value : NULL,
+		.revision = revision,
+		.restores = reading->restores};
 
 	/* No command can write a key with a NUL. */
-	if (!key || strlen(kv->key) != kv->key_len || !db_is_ours(key, strlen(key)))
+	if (!key || strlen(kv->key) != kv->key_len)
+		return 0;
+	if (reading->account ? !text_eq(key, reading->prefix) : !db_is_ours(key, strlen(key)))
 		return 0;
 	if (revision <= reading->before || !bsearch(&revision, r->transactions, r->n_transactions,
 						   sizeof(revision), revision_compare))
 		return 0;
-	return undo_add(
-		r->undo, key, before ? before->value : NULL, after ? after->value : NULL, revision);
+	return r->take(&write, r->arg);
 }
 
 /* Takes the keys that both pages cover, and sets the cursor if the reading has more. */
@@ -293,9 +323,9 @@ struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix)
 	return r;
 }
 
-void undo_reader_start(struct undo_reader *r, struct undo *undo, undo_read_fn *done, void *arg)
+void undo_reader_start(struct undo_reader *r, undo_write_fn *take, undo_read_fn *done, void *arg)
 {
-	r->undo = undo;
+	r->take = take;
 	r->done = done;
 	r->arg = arg;
 	reader_ask_version(r);

@@ -11,6 +11,8 @@
  * For A, the reader compares n1 and n2 at 809 and 810, and n3 at 811 and 812. So the cost depends on the command alone. A
  * watch would be simpler, but etcd loads all later revisions for it, and answers nobody meanwhile.
  *
+ * The entry of a restore also names the accounts that each transaction writes.
+ *
  * Entries before 0.7.0 name only the objects of the whole command. Its nodes are compared before the first transaction and
  * after the last.
  */
@@ -21,9 +23,11 @@
 
 struct etcd;
 struct history_entry;
-struct undo;
 struct undo_reader;
+struct undo_write;
 
+/* Gets the writes in their order. An error means that there are too many. */
+typedef int undo_write_fn(const struct undo_write *write, void *arg);
 /* Called once, perhaps within undo_reader_start(); it may free the reader. -ESTALE: etcd has compacted the revisions. */
 typedef void undo_read_fn(int rc, const char *why, void *arg);
 
@@ -32,9 +36,8 @@ struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix);
 /* Adds a command, in any order. -E2BIG: there are too many. */
 int undo_reader_add(
 	struct undo_reader *reader, struct history_entry *entry, struct err *err) MUST_CHECK;
-/* Gives their writes to undo_add(). */
 void undo_reader_start(
-	struct undo_reader *reader, struct undo *undo, undo_read_fn *done, void *arg);
+	struct undo_reader *reader, undo_write_fn *take, undo_read_fn *done, void *arg);
 void undo_reader_free(struct undo_reader *reader); /* NULL is fine */
 
 #endif

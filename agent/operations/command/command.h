@@ -78,6 +78,7 @@ struct command {
 	void (*ready)(struct command *cmd, bool late); /* command_wait() */
 	struct loop_timer *deadline;
 	uint64_t loaded;	      /* replica_progress() when a wait for the copy last began */
+	usec_t asked;		      /* profiles_await() */
 	bool writes;		      /* command_when_writable() */
 	bool waited;		      /* see command_awaits_current() */
 	struct invitations_wait disk; /* command_when_written() */

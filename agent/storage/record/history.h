@@ -122,6 +122,9 @@ struct history_entry {
 	struct history_entry *
 		with; /* of a removal that is to be written: its HISTORY_CHANGED, held; NULL: none */
 	char *objects; /* of a command, in this transaction: "nodes/n1,groups/g". NULL: it is older than 0.7.0 */
+	/* Of an entry that `restores`: the keys of accounts in this transaction, each with a line end. NULL: none. */
+	char *accounts;
+	bool restores;	   /* it is a restore of 0.9.0 or later, or the undo of one */
 	int64_t session;   /* of the command on its server, see api/peer_login.h; 0: unknown */
 	int64_t undoes;	   /* of an undo: the revision of the entry that it takes back */
 	int64_t continues; /* of a repeated undo: the revision of its first run; 0: it is the first */

@@ -81,6 +81,7 @@ void history_entry_done(struct history_entry *entry)
 	free(TAKE(entry->reason));
 	free(TAKE(entry->noderange));
 	free(TAKE(entry->objects));
+	free(TAKE(entry->accounts));
 	free(TAKE(entry->counts));
 	entry->n_counts = 0;
 	for (size_t i = 0; i < HISTORY_LISTS; i++)
@@ -183,6 +184,10 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 		json_set_bool(object, "planned", true);
 	if (e->objects)
 		json_set_str(object, "objects", e->objects);
+	if (e->accounts)
+		json_set_str(object, "accounts", e->accounts);
+	if (e->restores)
+		json_set_bool(object, "restores", true);
 	if (e->session)
 		json_set_i64(object, "session", e->session);
 	if (e->began)
@@ -249,6 +254,7 @@ static const struct field entry_fields[] = {
 	FIELD(struct history_entry, continues, "continues", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, session, "session", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, planned, "planned", FIELD_BOOL, FIELD_OPTIONAL),
+	FIELD(struct history_entry, restores, "restores", FIELD_BOOL, FIELD_OPTIONAL),
 	{NULL},
 };
 
@@ -382,6 +388,7 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 		return -EINVAL;
 	}
 	e.objects = xstrdup_null(json_text(json_get(object, "objects")));
+	e.accounts = xstrdup_null(json_text(json_get(object, "accounts")));
 	*ret = e;
 	return 0;
 }

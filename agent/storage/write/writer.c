@@ -851,17 +851,34 @@ static void writer_part_list_objects(const struct writer_part *part, struct buf 
 	}
 }
 
+/* Lists the keys of accounts that the units write. Their names may have commas, but no line ends. */
+static void writer_part_list_accounts(const struct writer_part *part, struct buf *list)
+{
+	for (size_t i = 0; i < part->n; i++) {
+		for (size_t k = 0; k < part->units[i]->n_ops; k++) {
+			const char *key = part->units[i]->ops[k].key;
+
+			if (keys_has_flag(key, strlen(key), KEYS_ACCOUNT))
+				(void)!buf_printf(list, "%s\n", key);
+		}
+	}
+}
+
 /* Takes a copy, because the maker of the entry need not know this member's name. */
 static void writer_job_put_entry(const struct writer_job *job, struct writer_batch *batch,
 	const struct writer_part *part, struct history_entry entry)
 {
 	struct buf list = BUF_INIT(ETCD_TXN_BYTES_MAX);
+	CLEANUP(buf_done) struct buf accounts = BUF_INIT(ETCD_TXN_BYTES_MAX);
 	CLEANUP(freep) char *objects = NULL;
 
-	if (entry.kind == HISTORY_CHANGED) {
+	if (entry.kind == HISTORY_CHANGED || entry.restores) {
 		writer_part_list_objects(part, &list);
 		entry.objects = objects = buf_take(&list);
 	}
+	if (entry.restores)
+		writer_part_list_accounts(part, &accounts);
+	entry.accounts = accounts.data;
 	snprintf(entry.by, sizeof(entry.by), "%s", job->writer->config.identity->name);
 	history_put(batch->txn, job->writer->prefix, &entry);
 }

@@ -60,7 +60,7 @@ def check_merge(agent, folder):
         "v[2:3]: created"]
     collective(agent, "restore", folder, "--only", "v2")
     assert agent.run("nodelist rack") == "v1\nv2\nv4\n"
-    assert " --replace --keep-managers\n" in collective(agent, "restore", folder, "--merge").err
+    assert "To undo this restore: collective undo " in collective(agent, "restore", folder, "--merge").err
     assert (blame(), agent.run("nodegroupattrib rack")) == (before, group)
     assert agent.run("nodelist first") == "v1\n"
     assert "Monitor" in json.dumps(agent.request("retrieve", "/users/alice"))

@@ -202,15 +202,15 @@ def test_the_first_administrator_leaves_a_trace_and_is_undone(mgt1, tmp_path):
     assert "hunter2" not in mgt1.text
     collective(mgt1, *way_back(answer))
     assert stored(mgt1) == before
-    assert "user eve: deleted; " in mgt1.history("restored")[-1]
+    assert "(user eve: deleted), asked by " in mgt1.text
 
 
 @pytest.mark.takes(5)
 def test_the_copies_are_protected_bounded_and_no_obstacle(mgt1, tmp_path):
-    def restore(value):
+    def restore(value, *options):
         save(tmp_path, {"nodes": {"n2": {"location.u": {"value": str(value)}}}}, FILE)
-        return collective(mgt1, "restore", str(tmp_path), "--merge")
-    copies = [pathlib.Path(way_back(restore(value))[1]) for value in range(11)]
+        return collective(mgt1, "restore", str(tmp_path), "--merge", *options)
+    copies = [pathlib.Path(json.loads(restore(value, "--json").out)["copy"]) for value in range(11)]
     parent = copies[0].parent
     assert restore(10).err == "" and sorted(parent.iterdir()) == copies[1:]
     assert not [path for path in parent.rglob("*") if path.stat().st_mode & 0o077 or path.name == "keys.json"]
@@ -229,4 +229,4 @@ def test_the_copies_are_protected_bounded_and_no_obstacle(mgt1, tmp_path):
     assert finish(pid, terminal, b"Aborting")[0] == 1
     assert finish(*at_terminal(mgt1, str(tmp_path), "--only", "n2"), b"restored 1 node") == (0, False)
     parent.unlink()
-    assert "no copy to undo" in error and mgt1.run("nodelist location.u=13") == "n2\n"
+    assert "no copy of the former values" in error and mgt1.run("nodelist location.u=13") == "n2\n"

@@ -129,11 +129,12 @@ def test_managers_and_deployments_are_kept(mgt1, backup):
     mgt1.run("nodeattrib n2 -c collective.manager")
     mgt1.run("noderemove n3")
     assert collective(mgt1, "restore", backup, "--merge", "--keep-managers", "--dry-run", rc=DRIFT).out == (
-        "n1: info.note: now -> \"\"\nn3: created\nWould create 1 node and change 1; nothing was written\n")
+        "n1: info.note: now -> \"\"\nn3: created\nWould not restore n1: deployment.profile\n"
+        "Would create 1 node and change 1; nothing was written\n")
     collective(mgt1, "restore", backup, "--merge", "--keep-managers")
     assert collective(mgt1, "restore", backup, "--merge", "--dry-run", rc=DRIFT).out == (
-        "n2: collective.manager: (unset) -> mgt1\nn1: deployment.profile: new -> old\n"
-        "n1: deployment.state: done -> (unset)\nWould change 2 nodes; nothing was written\n")
+        "n2: collective.manager: (unset) -> mgt1\nWould not restore n1: deployment.profile\n"
+        "Would change 1 node; nothing was written\n")
 
 
 def test_a_node_whose_number_is_taken_gets_another_one_once(mgt1, tmp_path):

@@ -169,7 +169,7 @@ def test_no_node_is_armed_or_unlocked_or_gets_a_former_key(site):
     site.run("nodeattrib n1 deployment.apiarmed=once deployment.pendingprofile=el9 crypted.selfapikey=first")
     key = site.stored("n1", "crypted.selfapikey")
     site.run("noderemove n1")
-    assert "n1: deployment.apiarmed would arm a node, deployment.pendingprofile" in undo(site, rc=PARTIAL).err
+    assert "n1: deployment.pendingprofile would deploy a node, deployment.apiarmed" in undo(site, rc=PARTIAL).err
     assert not site.stored("n1", "deployment.apiarmed") and not site.stored("n1", "deployment.pendingprofile")
     assert site.stored("n1", "crypted.selfapikey") == key
 

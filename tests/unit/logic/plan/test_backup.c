@@ -10,7 +10,6 @@
 
 #include "base/buf.h"
 #include "base/text.h"
-#include "plan/backup_deployment.h"
 #include "plan/plan.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/logic/plan/plan_rig.h"
@@ -540,56 +539,19 @@ START_TEST(an_abandoned_restore_frees_its_memory)
 }
 END_TEST
 
-/* n1 is pending by itself, and n2 through its group. */
-static struct backup *pending(void)
-{
-	struct backup *b = backup_new(BACKUP_MERGE);
-
-	ck_assert(backup_group(b, "new"));
-	value(b, "deployment.pendingprofile", "el9");
-	ck_assert(backup_group(b, "rack1"));
-	ck_assert(backup_node(b, "n1"));
-	value(b, "deployment.pendingprofile", "el9");
-	value(b, "location.u", "1");
-	ck_assert(backup_node(b, "n2"));
-	backup_join(b, "new");
-	ck_assert(backup_node(b, "n5"));
-	return b;
-}
-
-START_TEST(a_lock_holds_even_if_it_is_set_after_the_check)
+START_TEST(only_keys_that_differ_are_written)
 {
 	WORLD(w, m);
-	struct backup *b = pending();
-	struct plan *plan;
+	size_t before;
 
-	furnish_nodes(&w, &m);
-	plan = plan_of(b, m.db);
-	ck_assert(backup_arms(b, m.db, "n1"));
-	ck_assert(backup_arms(b, m.db, "n2"));
-	ck_assert(!backup_arms(b, m.db, "n3"));
-	world_put(&w, "nodes/n1/deployment.lock", "locked");
-	world_put(&w, "nodes/n1/deployment.profile", "el9");
-	carry_out(&w, &m, plan);
-	assert_key(&w, "nodes/n1/deployment.lock", "locked");
-	assert_key(&w, "nodes/n1/deployment.profile", "el9");
-	assert_key(&w, "nodes/n1/deployment.pendingprofile", NULL);
-	assert_key(&w, "nodes/n1/location.u", "1");
-}
-END_TEST
-
-START_TEST(a_locked_node_keeps_what_it_has_inherited)
-{
-	WORLD(w, m);
-
-	furnish_nodes(&w, &m);
-	world_put(&w, "groups/rack1/deployment.lock", "locked");
-	member_see(&m, &w, w.revision);
-	restore(&w, &m, pending());
-	assert_key(&w, "groups/rack1/deployment.lock", "locked");
-	assert_key(&w, "nodes/n2/groups", "new");
-	assert_key(&w, "nodes/n2/deployment.lock", "locked");
-	assert_key(&w, "nodes/n2/deployment.pendingprofile", "");
+	restore(&w, &m, furnished(BACKUP_INTO_EMPTY));
+	set_node(&w, &m, "n1", "info.note", PLAN_VALUE, "mistake");
+	set_group(&w, &m, "rack1", "location.room", PLAN_VALUE, "mistake");
+	before = w.n_events;
+	restore(&w, &m, furnished(BACKUP_REPLACE));
+	ck_assert_uint_eq(w.n_events - before, 2);
+	assert_key(&w, "nodes/n1/info.note", "{{braces}}");
+	assert_key(&w, "groups/rack1/location.room", NULL);
 }
 END_TEST
 
@@ -632,8 +594,7 @@ static Suite *backup_suite(void)
 	tcase_add_test(tc, changes_during_a_restore_are_found);
 	tcase_add_test(tc, objects_made_meanwhile_are_not_overwritten);
 	tcase_add_test(tc, an_abandoned_restore_frees_its_memory);
-	tcase_add_test(tc, a_lock_holds_even_if_it_is_set_after_the_check);
-	tcase_add_test(tc, a_locked_node_keeps_what_it_has_inherited);
+	tcase_add_test(tc, only_keys_that_differ_are_written);
 	tcase_add_test(tc, only_changed_objects_are_counted);
 	suite_add_tcase(suite, tc);
 	return suite;

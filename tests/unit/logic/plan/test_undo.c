@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "plan/backup.h"
 #include "plan/undo.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/logic/plan/plan_rig.h"
@@ -91,6 +92,13 @@ static const struct row {
 	{"gset rack1 " PENDING " image", "set n1 " PENDING " el9"},
 	{"gset rack1 " PENDING " image", "gremove rack1"},
 	{"", "set n1 " PENDING " el9"},
+	{"set n1 " PENDING " image;set n1 " ARMED " continuous", "remove n1"},
+	{"set n1 " PENDING " image;set n1 " ARMED " continuous", "set n1 " ARMED " once;set n1 " PENDING " el9"},
+	{"set n1 " PENDING " image;set n1 " ARMED " once", "remove n1", "", "nodes/n1/" PENDING "=image !nodes/n1/" ARMED, "would arm"},
+	{"set n1 " ARMED " continuous;set n1 " PENDING " image", "clear n1 " ARMED, "set n1 " PENDING " el9", "!nodes/n1/" ARMED, "would arm"},
+	{"gset rack1 " PENDING " image;gset rack1 " ARMED " continuous", "gremove rack1"},
+	{"gset rack1 " PENDING " image;gset rack1 " ARMED " continuous", "gclear rack1 " ARMED, "set n1 " PENDING " el9",
+		"!groups/rack1/" ARMED, "would arm"},
 	{"set n1-n3 " PENDING " el8", "set n1-n3 " PENDING " el9", "", "nodes/n1/" PENDING "=", "nodeattrib 'n[1:3]' " PENDING "=el8\n"},
 	{"set n1 " PENDING " el8", "remove n1", "", "!nodes/n1/" PENDING, "nodeattrib 'n1' " PENDING "=el8\n"},
 	{"set n1-n2 " PENDING " el8;set n2 " ARMED " once", "remove n1-n2", "", "!nodes/n2/" ARMED,
@@ -101,6 +109,12 @@ static const struct row {
 	{"gset rack1 " PENDING " el8", "set n1 " PENDING " el9", "", "nodes/n1/" PENDING "=", PENDING "=el8"},
 	{"gset rack1 " PENDING " el8;gset g2 " PENDING " el9", "set n1 groups g2", "", "nodes/n1/" PENDING "=", PENDING "=el8"},
 	{"gset rack1 " PENDING " el8", "gset rack1 " PENDING " el9", "", "groups/rack1/" PENDING "=", "el8 is the profile for"},
+
+	/* A restore that gives the numbers of nodes to others has renamed none. */
+	{"set n1 " KEY " a", "replace m1=1,m2=2"},
+	{"", "replace n1=2,n2=3,n3=1"},
+	{"", "replace m1=1", "set m1 " U " 1", "nodes/m1/id.index=1 !nodes/n1/groups nodes/n2/id.index=2", "n1: another node has its"},
+	{"", "replace m1=1,n1=2", "set m1 " U " 1", "nodes/n1/id.index=2 !nodes/n2/groups", "n2: another node has its"},
 
 	/* Ranges. */
 	{"", "set n1 " U " 1;report n1 " U " 2;set n1 " U " 3", "", "nodes/n1/" U "=2", "in between"},
@@ -141,6 +155,28 @@ static void tear_down(void)
 	buf_done(&said);
 }
 
+/* Restores a backup of nodes without groups, given as "NAME=NUMBER,…", in place of all others. */
+static void replace_nodes(const char *list)
+{
+	CLEANUP(freep) char *copy = xstrdup(list);
+	struct backup *backup = backup_new(BACKUP_REPLACE);
+	char *rest = copy, *number;
+	const char *const *gone;
+	struct plan *removal;
+	size_t n;
+
+	while ((number = strsep(&rest, ","))) {
+		ck_assert(backup_node(backup, strsep(&number, "=")));
+		backup_value(backup, "id.index", BACKUP_VALUE, number, strlen(number));
+	}
+	while (backup_check(backup, member.db))
+		;
+	n = backup_gone_nodes(backup, &gone);
+	removal = plan_new_node_delete_names(gone, n);
+	carry_out(&world, &member, plan_new_restore(backup));
+	carry_out(&world, &member, removal);
+}
+
 static void run_command(const char *verb, const char *object, const char *name, const char *value)
 {
 	const enum plan_how how = strstr(verb, "clear") ? PLAN_CLEAR : PLAN_TYPED;
@@ -149,6 +185,8 @@ static void run_command(const char *verb, const char *object, const char *name, 
 
 	if (text_eq(verb, "define"))
 		make_nodes(&world, &member, object, *name ? name : NULL);
+	else if (text_eq(verb, "replace"))
+		replace_nodes(object);
 	else if (text_eq(verb, "gdefine"))
 		make_group(&world, &member, object);
 	else if (text_eq(verb, "remove"))
@@ -198,11 +236,11 @@ static void run(const char *script, struct undo *const *undos)
 			continue;
 		for (; i < world.n_events; i++) {
 			const struct event *e = &world.events[i];
+			const struct undo_write write = {e->key, value_before(i), e->value,
+				e->revision, text_eq(verb, "replace")};
 
 			for (struct undo *const *undo = undos; *undo; undo++)
-				ck_assert_int_eq(undo_add(*undo, e->key, value_before(i), e->value,
-							 e->revision),
-					0);
+				ck_assert_int_eq(undo_add(*undo, &write), 0);
 		}
 	}
 }
@@ -225,7 +263,7 @@ static bool on_undone(int64_t revision, void *arg UNUSED)
 	return revision > undone_after;
 }
 
-static bool on_diskless(const char *profile, void *arg UNUSED)
+static bool on_diskless(const char *profile, const void *site UNUSED)
 {
 	return text_eq(profile, diskless);
 }

@@ -42,6 +42,9 @@ static const struct row {
 	{";" N1 "a=1 A:nodes/n1 nodes/n10/a=1 B:nodes/n10", "A", N1 "a ->1 2;"},
 	/* Several commands are read in the order of their writes. */
 	{";" N1 "a=1 A:nodes/n1;" N1 "a=2 B:nodes/n1;" N1 "a=3 A:nodes/n1", "BA", N1 "a ->1 2;" N1 "a 1>2 3;" N1 "a 2>3 4;"},
+	/* A restore names an account with '+'. Another one may begin with that name, and no other record is ever read. */
+	{"users/a,b=0;users/a,b=1 users/a,bc=1 A+users/a,b;uuid=1 A+uuid", "A", "users/a,b 0>1 2 restores;uuid ->1 3 restores;"},
+	{";members/x=1 A+members/x", "A", ""},
 	/* Older entries. */
 	{N1 "a=0;" N1 "a=1 A@n[1:2];" N1 "b=other;" N2 "a=2 nodes/n3/a=other A@n[1:2]", "A", N1 "a 0>1 2;" N2 "a ->2 4;"},
 	{";" N1 "a=1 " N2 "a=1 A@n1,...", "A", N1 "a ->1 2;" N2 "a ->1 2;"},
@@ -60,13 +63,10 @@ static struct history_entry *entries['Z' + 1]; /* the latest version of each */
 static struct buf writes;
 static int result;
 
-__typeof__(undo_add) __wrap_undo_add;
-
-int __wrap_undo_add(struct undo *undo UNUSED, const char *key, const char *before,
-	const char *after, int64_t revision)
+static int on_write(const struct undo_write *w, void *arg UNUSED)
 {
-	return buf_printf(&writes, "%s %s>%s %d;", key, before ? before : "-", after ? after : "-",
-		(int)revision);
+	return buf_printf(&writes, "%s %s>%s %d%s;", w->key, w->before ? w->before : "-",
+		w->after ? w->after : "-", (int)w->revision, w->restores ? " restores" : "");
 }
 
 static void write_entry(int64_t revision, const char *word)
@@ -79,8 +79,13 @@ static void write_entry(int64_t revision, const char *word)
 
 	if (word[1] == ':')
 		entry->objects = xstrdup(word + 2);
-	else
+	else if (word[1] == '@')
 		entry->lists[HISTORY_NODES] = xstrdup(word + 2);
+	if (word[1] == '+') {
+		entry->restores = true;
+		entry->objects = xstrdup("");
+		entry->accounts = xasprintf("%s\n", word + 2);
+	}
 	value = history_encode(entry);
 	history_release(entry);
 	if (*latest)
@@ -120,7 +125,7 @@ static struct undo_reader *start(const struct row *row)
 	past_etcd = row->etcd;
 	for (const char *name = row->commands; *name; name++)
 		ck_assert_int_eq(undo_reader_add(reader, entries[(int)*name], NULL), 0);
-	undo_reader_start(reader, NULL, on_read, NULL);
+	undo_reader_start(reader, on_write, on_read, NULL);
 	return reader;
 }
 
