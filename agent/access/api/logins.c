@@ -18,6 +18,7 @@
 #include "conf/conf.h"
 #include "io/loop.h"
 #include "io/worker_pool.h"
+#include "wire/service_cfg.h"
 
 #define RULES_FILE "authorization.yaml"
 #define CHANGED	   "/attributes/changed"
@@ -68,7 +69,9 @@ struct query {
 	json *usergroups; /* the names of confluent's */
 	char *user;	  /* NULL: the uid has no account */
 	char *group;	  /* its first one among usergroups; NULL: none */
+	gid_t gid;	  /* its primary group */
 	bool owner;
+	bool excluded; /* the site keeps it away from confluent's socket */
 	struct buf text;
 	struct err unreadable;
 };
@@ -102,6 +105,18 @@ static int query_try_group(struct query *q, gid_t gid)
 	return query_result(rc);
 }
 
+/* The caller frees the result. */
+static gid_t *query_groups(const struct query *q, int *ret_n)
+{
+	gid_t *gids = NULL;
+
+	*ret_n = 32;
+	do
+		gids = xrealloc(gids, (size_t)*ret_n, sizeof(*gids));
+	while (getgrouplist(q->user, q->gid, gids, ret_n) < 0);
+	return gids;
+}
+
 /* The groups are those of the name service, not of the process, so a change counts without a new login. */
 static int query_names(struct query *q)
 {
@@ -109,19 +124,18 @@ static int query_names(struct query *q)
 	struct passwd entry, *found = NULL;
 	char space[16384];
 	int rc = query_result(getpwuid_r(q->uid, &entry, space, sizeof(space), &found));
-	int n = 32;
+	int n;
 
 	if (!found || strlen(entry.pw_name) > API_USER_MAX)
 		return rc;
 	q->user = xstrdup(entry.pw_name);
+	q->gid = entry.pw_gid;
 	if (q->depth < DEPTH_GROUP)
 		return 0;
 	rc = query_try_group(q, entry.pw_gid);
 	if (rc < 0 || q->group)
 		return rc;
-	do
-		gids = xrealloc(gids, (size_t)n, sizeof(*gids));
-	while (getgrouplist(q->user, entry.pw_gid, gids, &n) < 0);
+	gids = query_groups(q, &n);
 	for (int i = 0; i < n && rc == 0 && !q->group; i++) {
 		if (gids[i] != entry.pw_gid)
 			rc = query_try_group(q, gids[i]);
@@ -129,22 +143,66 @@ static int query_names(struct query *q)
 	return rc;
 }
 
+static bool query_is_in_group(const struct query *q, gid_t gid)
+{
+	CLEANUP(freep) gid_t *gids = NULL;
+	int n;
+
+	if (gid == q->gid)
+		return true;
+	gids = query_groups(q, &n);
+	for (int i = 0; i < n; i++) {
+		if (gids[i] == gid)
+			return true;
+	}
+	return false;
+}
+
+/* The agent's socket is open to all, because api.read_group has to reach it. So the group and mode that the site has
+ * chosen for confluent's socket are applied here. gid: confluent's own group. */
+static int query_exclusion(struct query *q, gid_t gid, struct err *err)
+{
+	CLEANUP(freep) char *group = NULL;
+	mode_t mode;
+	int rc = service_cfg_read_socket(q->folder, &mode, &group, err);
+
+	if (rc < 0)
+		return -EIO;
+	if (mode & S_IWOTH)
+		return 0;
+	q->excluded = true;
+	if (!(mode & S_IWGRP))
+		return 0;
+	rc = group && *group ? conf_find_group(group, &gid) : 0;
+	if (rc == -ENOENT)
+		return 0;
+	if (rc < 0)
+		return err_set(
+			err, -EIO, "name service lookup failed for bindgroup (errno %d)", -rc);
+	q->excluded = !query_is_in_group(q, gid);
+	return 0;
+}
+
 static int query_run(void *data, struct err *err)
 {
 	struct query *q = data;
 	CLEANUP(freep) char *path = file_join(q->folder, RULES_FILE);
 	struct stat st;
+	bool has_folder;
 	int rc = q->depth >= DEPTH_NAME ? query_names(q) : 0;
 
 	/* not rc, because -EAGAIN would mean that the worker is busy */
 	if (rc < 0)
 		return err_set(err, -EIO, "name service lookup failed for uid %lu (errno %d)",
 			(unsigned long)q->uid, -rc);
+	has_folder = stat(q->folder, &st) == 0;
+	q->owner = has_folder && st.st_uid == q->uid;
+	if (has_folder && q->user && !q->owner && query_exclusion(q, st.st_gid, err) < 0)
+		return -EIO;
 	/* The rules come last, so that a slow name service does not bring back an old file. */
 	rc = file_read(path, &q->text, &q->unreadable);
 	if (rc == 0 || rc == -ENOENT)
 		*q->unreadable.text = '\0';
-	q->owner = stat(q->folder, &st) == 0 && st.st_uid == q->uid;
 	return 0;
 }
 
@@ -236,12 +294,13 @@ const char *logins_rules_mistake(const struct logins *l)
 	return *l->mistake.text ? l->mistake.text : NULL;
 }
 
+/* An excluded account gets neither the name nor the group by which it would have a role, here or on another member. */
 static void logins_take_names(const struct query *q, struct api_peer *peer)
 {
-	peer->login.named = q->user != NULL;
+	peer->login.named = q->user && !q->excluded;
 	if (q->user)
 		snprintf(peer->user, sizeof(peer->user), "%s", q->user);
-	if (q->group)
+	if (q->group && !q->excluded)
 		snprintf(peer->login.group, sizeof(peer->login.group), "%s", q->group);
 }
 

@@ -3,7 +3,8 @@
  *
  * An account has the role of confluent's user of the same name. If there is none, or its role is Stub, it has that of
  * its first group that is a user group of confluent. The owner of confluent's folder, as whom confluent runs, is an
- * Administrator while that confluent follows the agent, because it can write through the bridge then anyway.
+ * Administrator while that confluent follows the agent, because it can write through the bridge then anyway. An account
+ * that bindgroup and bindperms in service.cfg keep away from confluent's socket has no role.
  *
  * The name service and the site's authorization.yaml may hang, so each account has threads of its own for them. A lookup
  * stops as soon as the role is certain: after the name, the primary group, or a further group. Listing the groups asks

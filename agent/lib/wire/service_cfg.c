@@ -10,8 +10,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-#define BLANKS	 " \t"
-#define FILE_MAX ((size_t)1 << 20)
+#define BLANKS	    " \t"
+#define SOCKET_MODE 0666 /* confluent's default */
+#define FILE_MAX    ((size_t)1 << 20)
 
 bool service_line_next(struct service_line *line)
 {
@@ -115,4 +116,47 @@ int service_cfg_read_logs(const char *folder, char **ret, struct err *err)
 	return err_set(err, -EINVAL,
 		"invalid logdirectory '%s' in %s/" SERVICE_CFG ": use an absolute path without %%",
 		text_printable(path, strlen(path), shown), folder);
+}
+
+/* As in confluent, a value that begins with 0 is octal, and any other is like "rw-rw----". False: it is invalid. */
+static bool parse_mode(const char *text, mode_t *ret)
+{
+	static const char rights[] = "xwr";
+	const char *digits = text + (strncasecmp(text, "0o", 2) == 0 ? 2 : 0);
+
+	*ret = 0;
+	if (*text == '0') {
+		const size_t n = strspn(digits, "01234567");
+
+		for (size_t i = 0; i < n; i++)
+			*ret = (*ret * 8 + (mode_t)(digits[i] - '0')) & 0777;
+		return n > 0 && !digits[n];
+	}
+	for (int i = 0; i < 9 && text[i]; i++) {
+		const char *right = strchr(rights, text[i]);
+		const int shift = 3 * (2 - i / 3);
+
+		if (right)
+			*ret |= 1u << (shift + (right - rights));
+	}
+	return true;
+}
+
+int service_cfg_read_socket(const char *folder, mode_t *ret_mode, char **ret_group, struct err *err)
+{
+	CLEANUP(freep) char *text = NULL;
+	const int rc = service_cfg_read(folder, "[socket]", "bindperms", &text, err);
+	mode_t mode = 0;
+
+	if (rc < 0)
+		return rc;
+	if (text && !parse_mode(text, &mode)) {
+		char shown[TEXT_PRINTABLE_MAX];
+
+		return err_set(err, -EINVAL,
+			"invalid bindperms '%s' in %s/" SERVICE_CFG ": use a mode such as 0660",
+			text_printable(text, strlen(text), shown), folder);
+	}
+	*ret_mode = mode ? mode : SOCKET_MODE;
+	return service_cfg_read(folder, "[socket]", "bindgroup", ret_group, err);
 }

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "base/err.h"
 
@@ -36,5 +37,9 @@ int service_cfg_read(const char *folder, const char *header, const char *option,
 	struct err *err) MUST_CHECK;
 /* The same for `logdirectory`. -EINVAL: only confluent can tell which folder that is. */
 int service_cfg_read_logs(const char *folder, char **ret, struct err *err) MUST_CHECK;
+/* Reads the mode that confluent gives its Unix socket, and the name of its group. The caller frees *ret_group, which is
+ * NULL for confluent's own group. */
+int service_cfg_read_socket(
+	const char *folder, mode_t *ret_mode, char **ret_group, struct err *err) MUST_CHECK;
 
 #endif

@@ -304,6 +304,27 @@ def test_a_missing_name_is_no_failure_of_the_name_service(site):
         assert login.passed == 0
 
 
+@pytest.mark.parametrize("settings, admitted", [
+    ("bindgroup = watchers", ["ada", "fay", "stu", "gus"]),
+    ("bindgroup = watchers\nbindperms = 0660", ["fay", "stu"]),
+    ("bindgroup = missing\nbindperms = rw-rw----", []),
+    ("bindgroup = watchers\nbindperms = 0600", [])], ids=["open", "group", "missing group", "closed"])
+def test_the_site_keeps_the_same_accounts_away_as_from_confluents_socket(site, settings, admitted):
+    def has_role(path, user):
+        with Login(path, user) as login:
+            return login.passed and not login.refuses("retrieve", "/nodes/")
+
+    file = pathlib.Path(site.servers[0].folder, "service.cfg")
+    former = file.read_text("ascii") if file.exists() else ""
+    file.write_text(f"{former}\n[DEFAULT]\n{settings}\n", "ascii")
+    try:
+        for path in (site.agents[0].socket, through(site)):
+            assert [user for user in ("ada", "fay", "stu", "gus") if has_role(path, user)] == admitted
+            assert has_role(path, "rita"), "api.read_group is the agent's own option"
+    finally:
+        file.write_text(former, "ascii")
+
+
 def test_the_owner_of_the_folder_is_an_administrator_if_confluent_follows(site):
     os.chown(site.servers[0].folder, UIDS["stranger"], -1)
     try:

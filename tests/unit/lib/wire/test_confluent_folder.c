@@ -13,6 +13,7 @@
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 #include "wire/confluent_folder.h"
+#include "wire/service_cfg.h"
 
 #define USER 12345
 
@@ -104,6 +105,37 @@ START_TEST(the_commands_correct_owners_and_modes)
 }
 END_TEST
 
+static const struct {
+	const char *settings;
+	mode_t mode; /* 0: invalid */
+	const char *group;
+} sockets[] = {
+	{"", 0666, NULL},
+	{"[http]\nbindperms = 0600\nbindgroup = web\n", 0666, NULL},
+	{"[socket]\nbindperms = 0660\nbindgroup = admins\n", 0660, "admins"},
+	{"[DEFAULT]\nBindPerms: 0o600\n", 0600, NULL},
+	{"[socket]\nbindperms = rw-rw-r--\n", 0664, NULL},
+	{"[socket]\nbindperms = rwx\n", 0700, NULL},
+	/* Confluent finds no right in these, and takes its default. */
+	{"[socket]\nbindperms = 660\n", 0666, NULL},
+	{"[socket]\nbindperms =\n", 0666, NULL},
+	{"[socket]\nbindperms = 0680\n", 0, NULL},
+	{"[socket]\nbindperms = 0o\n", 0, NULL},
+};
+
+START_TEST(the_mode_of_the_socket_is_read_as_by_confluent)
+{
+	CLEANUP(freep) char *group = NULL;
+	mode_t mode = 0;
+
+	put("service.cfg", sockets[_i].settings);
+	ck_assert_int_eq(service_cfg_read_socket(folder, &mode, &group, NULL),
+		sockets[_i].mode ? 0 : -EINVAL);
+	ck_assert_uint_eq(mode, sockets[_i].mode);
+	ck_assert_pstr_eq(group, sockets[_i].group);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("confluent_folder");
@@ -113,6 +145,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		t, the_values_count_and_not_who_wrote_them, 0, (int)ARRAY_SIZE(listeners));
 	tcase_add_loop_test(t, the_commands_correct_owners_and_modes, 0, (int)ARRAY_SIZE(changes));
+	tcase_add_loop_test(
+		t, the_mode_of_the_socket_is_read_as_by_confluent, 0, (int)ARRAY_SIZE(sockets));
 	suite_add_tcase(s, t);
 	return s;
 }
