@@ -56,19 +56,14 @@ static bool config_has_mark(const json *object)
 	       json_text(json_get(object, BACKUP_EDIT_MARK));
 }
 
-/* Refuses a strict file, and adds a note to any other. */
 static int config_fault(
-	struct restore_files *f, const json *member, const char *why, struct err *err)
+	const struct restore_files *f, const json *member, const char *why, struct err *err)
 {
 	char shown[TEXT_PRINTABLE_MAX];
-	CLEANUP(freep)
-	char *text = xasprintf(DUMP_CONFIG ", line %zu: \"%s\" %s", config_line(f, member),
-		text_printable(json_name(member), strlen(json_name(member)), shown), why);
 
-	if (f->strict)
-		return err_set(err, -EINVAL, "%s; nothing was written", text);
-	json_add_str(f->notes, text);
-	return 0;
+	return err_set(err, -EINVAL, DUMP_CONFIG ", line %zu: \"%s\" %s; nothing was written",
+		config_line(f, member),
+		text_printable(json_name(member), strlen(json_name(member)), shown), why);
 }
 
 /* Returns a member, at any depth, whose name its object has twice; NULL: none. */
@@ -89,7 +84,7 @@ static const json *config_find_duplicate(const json *object)
 	return found;
 }
 
-static int config_check_section(struct restore_files *f, const json *section, struct err *err)
+static int config_check_section(const struct restore_files *f, const json *section, struct err *err)
 {
 	if (restore_config_is_comment(section))
 		return 0;
@@ -107,9 +102,8 @@ int restore_config_check(struct restore_files *f, struct err *err)
 	const json *it = config_find_duplicate(f->main);
 
 	f->strict = config_has_mark(f->main);
-	f->notes = json_new_array();
-	if (it && config_fault(f, it, "appears twice: remove one", err) < 0)
-		return -EINVAL;
+	if (it)
+		return config_fault(f, it, "appears twice: remove one", err);
 	json_foreach (it, f->main) {
 		if (config_check_section(f, it, err) < 0)
 			return -EINVAL;
@@ -127,15 +121,8 @@ int restore_config_check(struct restore_files *f, struct err *err)
 
 int restore_config_check_complete(const struct restore_files *f, struct err *err)
 {
-	bool needs_all = f->strict;
-	const json *it;
-
-	json_foreach (it, f->main) {
-		if (json_is_object(it) && !text_is_among(json_name(it), sections))
-			needs_all = true;
-	}
 	for (size_t i = 0; sections[i]; i++) {
-		if (!needs_all && !text_eq(sections[i], "nodes"))
+		if (!f->strict && text_starts(sections[i], "user"))
 			continue;
 		if (!json_at(f->main, sections[i]))
 			return err_set(err, -EINVAL,

@@ -11,10 +11,10 @@
 bool restore_config_is_comment(const json *member);
 /* Returns a copy without comments. The caller frees it. */
 json *restore_config_without_comments(const json *value);
-/* Sets f->strict. -EINVAL: a restore would ignore a part of a strict file. Any other file gets notes. */
+/* Sets f->strict. -EINVAL: a restore would ignore a part of the file. */
 int restore_config_check(struct restore_files *f, struct err *err) MUST_CHECK;
 /* -EINVAL: a section is missing, so --replace would delete all that belongs there. A file that is not strict
- * needs only "nodes", unless it has an unknown section, which may be the missing one. */
+ * may lack those of users and user groups, which then stay as they are. */
 int restore_config_check_complete(const struct restore_files *f, struct err *err) MUST_CHECK;
 /* Prints a problem of any backup, such as "node n1: …". One in a dump of the configuration gets its line. */
 void restore_config_print_problem(const struct restore_files *f, FILE *out, const char *problem);

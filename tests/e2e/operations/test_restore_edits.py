@@ -62,8 +62,7 @@ def test_a_typo_is_refused_with_its_line(mgt1, tmp_path):
         assert f" line {line}: " in error and why in error, (new, error)
     for section in json.loads(text):
         save(tmp_path, {name: part for name, part in json.loads(text).items() if name != section}, FILE)
-        why = "there is no group" if section == "nodegroups" else f'lacks "{section}"'
-        assert why in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
+        assert f'lacks "{section}"' in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
     assert stored(mgt1) == before
 
 
@@ -73,21 +72,26 @@ def test_comments_are_ignored_at_any_depth(mgt1, tmp_path):
     assert collective(mgt1, "restore", str(tmp_path), "--replace", "--dry-run").err == ""
 
 
-def test_a_file_without_marks_gets_notes(mgt1, tmp_path):
-    """Release 0.4.0 has accepted all this."""
-    content = {"$schema": "x", "nodegroups": {"new": {"nodes": ["n3"]}}, "users": None,
-               "nodes": {"n3": {"groups": ["new"], "type": {"value": "compute", "why": "history"}}}}
-    save(tmp_path, {**content, "Usergroups": {}}, FILE)
-    assert 'lacks "usergroups"' in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
-    save(tmp_path, content, FILE)
-    notes = collective(mgt1, "restore", str(tmp_path), "--replace").err
-    assert all(note in notes for note in ("is not a section", "has no effect", "a command would refuse"))
-    assert mgt1.run("nodelist new@type=compute") == "n3\n"
+def test_a_file_without_marks_gets_notes_only_for_its_values(mgt1, tmp_path):
+    """Release 0.4.0 wrote no marks, and values that commands refuse. No release wrote a wrong structure."""
+    nodes, before = {"n3": {"type": {"value": "compute", "why": "history"}}}, stored(mgt1)
+    for content, why in (({"nodes": nodes}, 'lacks "nodegroups"'),
+                         ({"nodes": nodes, "nodegroups": {}, "Users": {}}, "is not a section"),
+                         ({"nodes": nodes, "nodegroups": {}, "users": None}, "must be an object"),
+                         ({"nodes": nodes, "nodegroups": {"new": {"nodes": ["n3"]}}}, "has no effect")):
+        save(tmp_path, content, FILE)
+        assert why in collective(mgt1, "restore", str(tmp_path), "--replace", rc=1).err
+    (tmp_path / FILE).write_text('{"nodes": {"n1": {"location.u": {"value": "1"}},\n"n1": {}}}')
+    assert '"n1" appears twice' in collective(mgt1, "restore", str(tmp_path), "--merge", rc=1).err
+    assert stored(mgt1) == before
+    save(tmp_path, {"nodes": nodes}, FILE)
+    assert "a command would refuse" in collective(mgt1, "restore", str(tmp_path), "--merge").err
+    assert mgt1.run("nodelist type=compute") == "n3\n"
 
 
 def test_accounts_are_deleted_only_for_a_section_that_is_there(mgt1, tmp_path):
     content = {"nodes": {"n1": {}}, "nodegroups": {"everything": {}}}
-    for sections, users in (({}, ["alice"]), ({"users": None}, ["alice"]), ({"users": {}}, [])):
+    for sections, users in (({}, ["alice"]), ({"users": {}}, [])):
         save(tmp_path, content | sections, FILE)
         collective(mgt1, "restore", str(tmp_path), "--replace")
         left = json.loads(dump(mgt1, tmp_path))
