@@ -53,6 +53,7 @@
 #include "identity/own_address.h"
 #include "identity/keyring.h"
 #include "io/http.h"
+#include "installers/recorder.h"
 #include "io/loop.h"
 #include "io/worker.h"
 #include "join/join_listener.h"
@@ -518,6 +519,20 @@ static void agent_stop_member(struct agent *agent)
 	fill_member_envs(agent);
 }
 
+static bool agent_refresh_profiles(usec_t since, void *arg)
+{
+	const struct agent *agent = arg;
+
+	return check_refresh_profiles(agent->check, since);
+}
+
+static bool agent_is_diskless(const char *profile, void *arg)
+{
+	const struct agent *agent = arg;
+
+	return agent->parts.recorder && recorder_is_diskless(agent->parts.recorder, profile);
+}
+
 /* Makes this server a member again, with the bundle that its identity has. adopt: accept etcd as it is now, even if
  * it is not the one that was followed before. */
 static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
@@ -527,6 +542,7 @@ static int agent_start_member(struct agent *agent, bool adopt, struct err *err)
 		.state = agent->state,
 		.adopt = adopt,
 		.has_helpers = bridge_enabled(agent->rt.conf) || setup_exists(agent->rt.conf),
+		.profiles = {agent_refresh_profiles, agent_is_diskless, agent},
 		.changed = agent_on_member_changed,
 		.arg = agent,
 	};

@@ -216,7 +216,7 @@ static void local_etcd_on_poll(void *arg)
 		loop_timer_after(l->poll, POLL_PERIOD);
 }
 
-static int local_etcd_connect(struct local_etcd *l, struct err *err)
+int local_etcd_client(const struct local_etcd *l, struct etcd **ret, struct err *err)
 {
 	const char *dir = l->config.rt->conf->paths.etcd_dir;
 	CLEANUP(freep) char *ca = file_join(dir, CLUSTER_CA);
@@ -229,7 +229,7 @@ static int local_etcd_connect(struct local_etcd *l, struct err *err)
 		.key = pair,
 		.builtin = true};
 
-	return etcd_new(&l->client, l->config.rt->loop, l->config.rt->http, &config, err);
+	return etcd_new(ret, l->config.rt->loop, l->config.rt->http, &config, err);
 }
 
 static void local_etcd_on_written(int rc, const char *why, void *arg)
@@ -246,7 +246,7 @@ static void local_etcd_on_written(int rc, const char *why, void *arg)
 		l->writing = (struct cluster_files_facts){0};
 	}
 	if (rc == 0 && l->start != LOCAL_ETCD_FILES) {
-		rc = local_etcd_connect(l, &err);
+		rc = local_etcd_client(l, &l->client, &err);
 		why = err.text;
 	}
 	/* nothing is started for somebody who has gone: it may not be wanted any more */

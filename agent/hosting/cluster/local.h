@@ -24,6 +24,7 @@
 
 struct bundle;
 struct cluster_files_facts;
+struct etcd;
 struct local_etcd;
 struct writes;
 
@@ -92,6 +93,9 @@ int local_etcd_set_aside(struct local_etcd *local, const char *name, local_etcd_
 /* The data that were set aside are being put back: adds their marker to the files to be written. */
 void local_etcd_mark(
 	struct local_etcd *local, struct writes *writes, uint64_t cluster_id, uint64_t id);
+/* Makes a client for the etcd of the last local_etcd_run(). */
+int local_etcd_client(
+	const struct local_etcd *local, struct etcd **ret, struct err *err) MUST_CHECK;
 bool local_etcd_busy(const struct local_etcd *local);
 /* Calls ready once, from the loop, as soon as no operation is under way. One caller at a time. */
 void local_etcd_wait(struct local_etcd *local, void (*ready)(void *arg), void *arg);

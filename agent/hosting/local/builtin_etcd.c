@@ -54,6 +54,8 @@ struct builtin_etcd {
 	usec_t online_at;
 	char *rescue_address;
 	char rescue_actor[HISTORY_ACTOR_MAX];
+	int64_t rescue_newest;
+	json *rescue_notes;
 };
 
 #define START_TIMEOUT	   (8 * USEC_PER_SEC)
@@ -489,6 +491,7 @@ struct builtin_etcd *builtin_etcd_new(const struct local_env *env)
 	sm_init(&e->sm, &builtin_etcd_machine, BUILTIN_ETCD_IDLE, loop_now(env->rt->loop),
 		builtin_etcd_on_moved, NULL);
 	list_init(&e->queue);
+	e->rescue_notes = json_new_array();
 	e->next = loop_defer_new(env->rt->loop, builtin_etcd_on_next, e);
 	return e;
 }
@@ -499,6 +502,7 @@ void builtin_etcd_free(struct builtin_etcd *e)
 		return;
 	builtin_etcd_end_all(e, "collectived is stopping");
 	free(e->rescue_address);
+	json_free(e->rescue_notes);
 	local_etcd_free(e->local);
 	loop_defer_free(e->next);
 	free(e);
@@ -652,6 +656,8 @@ static void builtin_etcd_begin_rescue(struct builtin_etcd *e, const char *file, 
 		.address = builtin_etcd_rescue_address,
 		.file = file,
 		.actor = e->rescue_actor,
+		.newest = e->rescue_newest,
+		.notes = e->rescue_notes,
 		.may_begin = builtin_etcd_may_rescue,
 		.obstacle = builtin_etcd_find_obstacle,
 		.done = builtin_etcd_on_rescued,
@@ -706,7 +712,7 @@ int builtin_etcd_can_restore(const struct builtin_etcd *e, struct err *err)
 	return program ? 0 : -ENOENT;
 }
 
-int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, const char *actor,
+int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, const char *actor, int64_t newest,
 	own_etcd_done_fn *done, void *arg, struct err *err)
 {
 	bool waits = e->rescue != NULL;
@@ -722,6 +728,10 @@ int builtin_etcd_rescue(struct builtin_etcd *e, const char *file, const char *ac
 	if (e->rescue && !file)
 		return 0;
 	snprintf(e->rescue_actor, sizeof(e->rescue_actor), "%s", actor);
+	e->rescue_newest = newest;
+	rescue_free(TAKE(e->rescue));
+	json_free(e->rescue_notes);
+	e->rescue_notes = json_new_array();
 	builtin_etcd_begin_rescue(e, file, false);
 	e->ordered = waits;
 	return 0;
@@ -744,6 +754,11 @@ bool builtin_etcd_is_rescuing(const struct builtin_etcd *e)
 const char *builtin_etcd_rescue_step(const struct builtin_etcd *e)
 {
 	return e->rescue ? rescue_step(e->rescue) : NULL;
+}
+
+const json *builtin_etcd_rescue_notes(const struct builtin_etcd *e)
+{
+	return e->rescue_notes;
 }
 
 const char *builtin_etcd_rescue_waits(const struct builtin_etcd *e)

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "core/sm.h"
 #include "member/own_etcd.h"
+#include "wire/json.h"
 
 struct local_env;
 struct peers_state;
@@ -66,15 +67,17 @@ int builtin_etcd_can_restore(const struct builtin_etcd *etcd, struct err *err) M
  * with it. It never waits for its turn, because the administrator has decided on the present facts: after an error
  * there is no request. Once it is cancelled, the rescue goes on.
  * file: a snapshot in paths.etcd_dir; NULL: what this server's etcd has, or what an interrupted rescue has begun with.
- * actor: for the history.
+ * actor: for the history. newest: see survey_known().
  * done gets -EINPROGRESS: the rescue goes on by itself, and why says what is in the way. -ERESTART: the new etcd is in
  * place, but the member could not be started. -ESTALE: another server was rescued. Except with -ESHUTDOWN, why says
  * what was changed. */
 int builtin_etcd_rescue(struct builtin_etcd *etcd, const char *file, const char *actor,
-	own_etcd_done_fn *done, void *arg, struct err *err) MUST_CHECK;
+	int64_t newest, own_etcd_done_fn *done, void *arg, struct err *err) MUST_CHECK;
 bool builtin_etcd_is_rescuing(const struct builtin_etcd *etcd);
 /* What the rescue does or waits for; NULL: there is none. */
 const char *builtin_etcd_rescue_step(const struct builtin_etcd *etcd);
+/* What the last rescue has carried over or held back, as an array of sentences. */
+const json *builtin_etcd_rescue_notes(const struct builtin_etcd *etcd);
 /* What is in the way of the restored etcd; "": nothing. */
 const char *builtin_etcd_rescue_waits(const struct builtin_etcd *etcd);
 /* Another member's rescue has been completed: this one is given up. Remove its plan (rescue/rescue_plan.h). */

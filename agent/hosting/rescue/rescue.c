@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -23,6 +24,8 @@
 #include "rescue/rescue_plan.h"
 #include "cluster/revoked.h"
 #include "conf/conf.h"
+#include "copy/recovery.h"
+#include "etcd/client.h"
 #include "identity/address.h"
 #include "identity/identity.h"
 #include "io/loop.h"
@@ -54,6 +57,8 @@ struct rescue {
 	bool rejects; /* for that, restored data have to leave the data folder */
 	struct err why;
 	struct revoked_list revoked;
+	struct etcd *client; /* for the recovery */
+	struct recovery *recovery;
 };
 
 static void rescue_go_on(struct rescue *r);
@@ -143,8 +148,8 @@ static void rescue_put_back(struct rescue *r)
 
 /* ---- etcd's files ---- */
 
-static int rescue_run(struct rescue *r, const struct bundle *bundle, enum local_etcd_start start,
-	local_etcd_done_fn *done, struct err *err)
+static int rescue_run_at(struct rescue *r, const char *address, const struct bundle *bundle,
+	enum local_etcd_start start, local_etcd_done_fn *done, struct err *err)
 {
 	const struct rescue_config *c = &r->config;
 	const struct local_etcd_setup setup = {
@@ -152,13 +157,19 @@ static int rescue_run(struct rescue *r, const struct bundle *bundle, enum local_
 		.bundle = bundle,
 		.name = c->rt->identity->name,
 		.key_hash = c->rt->identity->key_hash,
-		.address = r->address,
+		.address = address,
 		.revoked = (const char *const *)r->revoked.at,
 		.n_revoked = r->revoked.n,
 	};
 
 	return local_etcd_run(c->local, &setup, start,
 		START_TIMEOUT + r->size / START_RATE * USEC_PER_SEC, done, r, err);
+}
+
+static int rescue_run(struct rescue *r, const struct bundle *bundle, enum local_etcd_start start,
+	local_etcd_done_fn *done, struct err *err)
+{
+	return rescue_run_at(r, r->address, bundle, start, done, err);
 }
 
 static void rescue_wait(struct rescue *r, const char *what, const char *why)
@@ -265,6 +276,91 @@ static void rescue_on_started(int rc, const char *why, void *arg)
 	}
 }
 
+/* ---- older data ---- */
+
+/* Members that remember no etcd cluster would use the new one at its address. Several agents may share a host. */
+static char *rescue_hidden_address(const struct rescue *r)
+{
+	const struct hash_key key = {r->plan.epoch, 0};
+	const char *own = r->config.rt->identity->key_hash;
+	const unsigned n = (unsigned)hash_bytes(&key, own, strlen(own));
+
+	return xasprintf("127.%u.%u.%u", 128 + n % 127, (n >> 8) % 256, 1 + (n >> 16) % 254);
+}
+
+static void rescue_end_recovery(struct rescue *r)
+{
+	recovery_free(TAKE(r->recovery));
+	etcd_free(TAKE(r->client));
+}
+
+/* Without this note in the plan, an interrupted rescue only hides etcd once more. */
+static void rescue_on_noted(int rc UNUSED, const char *why UNUSED, void *arg)
+{
+	struct rescue *r = arg;
+
+	r->job = NULL;
+	rescue_go_on(r);
+}
+
+static void rescue_on_recovered(bool forked UNUSED, void *arg)
+{
+	struct rescue *r = arg;
+	struct writes *writes = writes_new();
+
+	rescue_end_recovery(r);
+	loop_timer_at(r->timer, USEC_NEVER);
+	r->plan.recovered = true;
+	rescue_plan_write(writes, &r->plan, r->config.rt->conf->paths.config_dir);
+	r->job = worker_write(r->config.rt->worker, writes, rescue_on_noted, r);
+}
+
+/* The recovery tries again by itself, until the timer begins with the start of etcd. */
+static void rescue_on_recovery_failed(const char *why, void *arg)
+{
+	struct rescue *r = arg;
+
+	if (loop_timer_due(r->timer) == USEC_NEVER)
+		rescue_wait(r, "the data was restored, but its nodes can't be disarmed", why);
+}
+
+static void rescue_recover(struct rescue *r)
+{
+	const struct rescue_config *c = &r->config;
+	const struct recovery_config config = {
+		.loop = c->rt->loop,
+		.disk = c->rt->disk,
+		.etcd = r->client,
+		.prefix = member_prefix(c->member),
+		.name = c->rt->identity->name,
+		.cache = member_replica(c->member),
+		.profiles = member_profiles(c->member),
+		.epoch = r->plan.epoch,
+		.revision = r->plan.revision,
+		.newest = r->plan.newest,
+		.notes = c->notes,
+		.failed = rescue_on_recovery_failed,
+		.done = rescue_on_recovered,
+		.arg = r,
+	};
+
+	rescue_say(r, "correcting the deployment state in the older data");
+	r->recovery = recovery_new(&config);
+}
+
+static void rescue_on_hidden(int rc, const char *why, void *arg)
+{
+	struct rescue *r = arg;
+	struct err err = {""};
+
+	if (rc < 0)
+		rescue_wait(r, "the data was restored, but etcd can't be started", why);
+	else if (local_etcd_client(r->config.local, &r->client, &err) < 0)
+		rescue_wait(r, "the data was restored, but etcd can't be reached", err.text);
+	else
+		rescue_recover(r);
+}
+
 /* ---- restoring ---- */
 
 static void rescue_on_restored(int rc, const char *why, void *arg)
@@ -332,10 +428,15 @@ static void rescue_on_verified(int rc, const char *why, const struct source_fact
 static void rescue_start(struct rescue *r, const struct local_etcd_facts *facts)
 {
 	bool failed = facts->process->state == SUPERVISOR_FAILED;
+	enum local_etcd_start start = failed ? LOCAL_ETCD_RESTART : LOCAL_ETCD_DATA;
+	CLEANUP(freep) char *hidden = rescue_hidden_address(r);
 	struct err err = {""};
-	int rc = rescue_run(r, r->bundle, failed ? LOCAL_ETCD_RESTART : LOCAL_ETCD_DATA,
-		rescue_on_started, &err);
+	int rc;
 
+	if (rescue_plan_is_older(&r->plan) && !r->plan.recovered)
+		rc = rescue_run_at(r, hidden, r->bundle, start, rescue_on_hidden, &err);
+	else
+		rc = rescue_run(r, r->bundle, start, rescue_on_started, &err);
 	rescue_say(r, "waiting for the new etcd to start");
 	if (rc < 0)
 		rescue_on_started(rc, err.text, r);
@@ -396,6 +497,7 @@ static void rescue_on_timer(void *arg)
 {
 	struct rescue *r = arg;
 
+	rescue_end_recovery(r);
 	if (r->rc == 0)
 		rescue_go_on(r);
 	else if (r->rejects)
@@ -442,6 +544,8 @@ static void rescue_on_checked(int rc, const char *why, const struct source_facts
 		r->plan.actor, sizeof(r->plan.actor), "%s", r->config.actor ? r->config.actor : "");
 	r->plan.checked = facts->hashed;
 	r->plan.revision = facts->revision;
+	r->plan.newest = MAX(r->plan.newest, r->config.newest);
+	r->plan.recovered = false;
 	log_warning("etcd",
 		"replacing etcd as requested: the new cluster starts from %s at revision %" PRId64,
 		r->plan.file, r->plan.revision);
@@ -538,6 +642,7 @@ void rescue_free(struct rescue *r)
 	if (!r)
 		return;
 	worker_forget(r->job);
+	rescue_end_recovery(r);
 	supervisor_forget_restore(local_etcd_supervisor(r->config.local));
 	local_etcd_forget(r->config.local);
 	loop_timer_free(r->timer);

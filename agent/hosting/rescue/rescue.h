@@ -8,7 +8,10 @@
  *    bundle is raised, and is part of the token that etcd makes its cluster id from. The lost members have the former id,
  *    so they are no danger when they return.
  * 4. The restored database is checked like its source, and must not be older.
- * 5. etcd is started. When it takes writes, the bundle with the new epoch is written, and the plan removed.
+ * 5. If the data are older (rescue_plan_is_older()), etcd is started at a loopback address that no member knows, and their
+ *    deployment state is corrected (copy/recovery.h). So no confluent ever gets a node as it was armed in them.
+ * 6. etcd is started at its address. When it takes writes, the bundle with the new epoch is written, and the plan
+ *    removed.
  *
  * If the data can't be restored, fail the check, or the lost servers are back before the new etcd takes writes, everything becomes as it
  * was. If etcd can't be started afterwards, that is tried again
@@ -21,6 +24,7 @@
 
 #include "base/err.h"
 #include "identity/runtime.h"
+#include "wire/json.h"
 
 struct bundle;
 struct local_etcd;
@@ -37,6 +41,8 @@ struct rescue_config {
 		file; /* to restore, in paths.etcd_dir; NULL: what this server's etcd has, or the plan */
 	const char *
 		actor; /* for the history, unless the plan has one; must outlive the rescue; NULL: unknown */
+	int64_t newest; /* see survey_known(); that of a plan counts, too */
+	json *notes;	/* see recovery_config */
 	/* False: the others may know of a later etcd, which ends the rescue. */
 	bool (*may_begin)(void *arg);
 	/* Why it must not go on, because there is nothing to rescue any more; NULL: it may. own: where the new etcd runs; NULL: it

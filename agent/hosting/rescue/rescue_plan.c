@@ -51,6 +51,10 @@ static int rescue_plan_parse(struct rescue_plan *ret, const struct buf *text, st
 		rc = field_text(object, "actor", plan.actor, sizeof(plan.actor), err);
 	if (rc == 0 && json_at(object, "revision"))
 		rc = json_i64(object, "revision", &plan.revision, err);
+	if (rc == 0 && json_at(object, "newest"))
+		rc = json_i64(object, "newest", &plan.newest, err);
+	if (rc == 0)
+		rc = json_bool_or(object, "recovered", false, &plan.recovered, err);
 	if (rc < 0)
 		return rc;
 	if (!*collective || strlen(collective) >= sizeof(plan.collective) || !*address ||
@@ -96,6 +100,8 @@ static const struct field plan_fields[] = {
 	FIELD(struct rescue_plan, file, "file", FIELD_STRING, FIELD_REQUIRED),
 	FIELD(struct rescue_plan, checked, "checked", FIELD_BOOL, FIELD_REQUIRED),
 	FIELD(struct rescue_plan, revision, "revision", FIELD_I64, FIELD_OPTIONAL),
+	FIELD(struct rescue_plan, newest, "newest", FIELD_I64, FIELD_SPARSE),
+	FIELD(struct rescue_plan, recovered, "recovered", FIELD_BOOL, FIELD_SPARSE),
 	FIELD(struct rescue_plan, aside, "aside", FIELD_STRING, FIELD_REQUIRED),
 	FIELD(struct rescue_plan, actor, "actor", FIELD_STRING, FIELD_OPTIONAL),
 	FIELD(struct rescue_plan, cluster_id, "cluster", FIELD_ETCD_ID, FIELD_OPTIONAL),
@@ -126,6 +132,11 @@ void rescue_plan_begin(struct rescue_plan *plan, const struct bundle *bundle, co
 	plan->from = bundle->epoch;
 	snprintf(plan->collective, sizeof(plan->collective), "%s", bundle->id);
 	snprintf(plan->address, sizeof(plan->address), "%s", address);
+}
+
+bool rescue_plan_is_older(const struct rescue_plan *plan)
+{
+	return !text_starts(plan->file, plan->aside) || plan->newest > plan->revision;
 }
 
 struct writes *rescue_plan_commit(const struct bundle *bundle, const char *config_dir)

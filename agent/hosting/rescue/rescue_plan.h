@@ -26,6 +26,8 @@ struct rescue_plan {
 	char file[PEERS_FILE_MAX]; /* what is restored, in paths.etcd_dir; "": there is no plan */
 	bool checked;		   /* the file ends with a hash */
 	int64_t revision; /* that the restored data must have; 0 in a plan of release 0.2.0 */
+	int64_t newest;	  /* the highest revision of the former etcd that any member had */
+	bool recovered; /* the deployment state in the restored data may be used (copy/recovery.h) */
 	char aside[NAME_MAX_LEN + 1];  /* to which the former data folder is renamed */
 	char actor[HISTORY_ACTOR_MAX]; /* who has ordered it; "" in a plan of release 0.2.0 */
 	uint64_t cluster_id,
@@ -44,6 +46,8 @@ void rescue_plan_write(
  * (cluster/files.h). */
 void rescue_plan_begin(struct rescue_plan *plan, const struct bundle *bundle, const char *owner,
 	const char *address);
+/* True: the source is a snapshot or an archive, or a member has had newer data. */
+bool rescue_plan_is_older(const struct rescue_plan *plan);
 /* The writes that install the bundle with the new etcd, and remove the plan; new. */
 struct writes *rescue_plan_commit(const struct bundle *bundle, const char *config_dir);
 /* What etcd/rescued is to say once the plan is carried out. source_id: the cluster that has written the data. */

@@ -70,6 +70,18 @@ struct survey_source survey_newest(const struct survey *s)
 	return best.on ? best : guessed;
 }
 
+int64_t survey_known(const struct survey *s)
+{
+	const struct survey_source newest = survey_newest(s);
+	int64_t known = newest.file && !newest.on->state.file_is_present ? 0 : newest.revision;
+
+	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
+		if (is_present(s, one))
+			known = MAX(known, one->state.cache);
+	}
+	return known;
+}
+
 const struct survey_member *survey_unverified(const struct survey *s)
 {
 	struct survey_source best = {.revision = survey_newest(s).revision};

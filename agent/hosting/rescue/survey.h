@@ -36,6 +36,8 @@ struct survey_source {
 bool survey_member_is_lost(const struct survey_member *one);
 /* The newest data of the present etcd cluster. Of equal ones a database comes before a file, and this server before others. */
 struct survey_source survey_newest(const struct survey *s);
+/* The highest revision of the present etcd cluster that these data or any cache prove. */
+int64_t survey_known(const struct survey *s);
 /* A member of release 0.2.0 that claims newer data than that, which could not be verified; NULL: none. */
 const struct survey_member *survey_unverified(const struct survey *s);
 /* -EPERM: the collective can recover without a rescue. */

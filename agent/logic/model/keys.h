@@ -52,6 +52,7 @@
 #define KEY_ETCD_LEAVING   KEY_ETCD "leaving/"
 #define KEY_ETCD_SNAPSHOT  KEY_ETCD "snapshot"
 #define KEY_ETCD_RESCUED   KEY_ETCD "rescued"
+#define KEY_ETCD_FORK	   KEY_ETCD "fork"
 #define KEY_ETCD_MIGRATION KEY_ETCD "migration"
 #define KEY_ETCD_MOVED	   KEY_ETCD "moved"
 #define KEY_ETCD_ORIGIN	   KEY_ETCD "origin"

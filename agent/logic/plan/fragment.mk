@@ -3,6 +3,7 @@ agent_libagent_a_SOURCES += \
 	%D%/backup_deployment.c %D%/backup_deployment.h \
 	%D%/backup_edit.c %D%/backup_edit.h \
 	%D%/backup_loss.c %D%/backup_loss.h \
+	%D%/carryover.c %D%/carryover.h \
 	%D%/comeback.c %D%/comeback.h \
 	%D%/move.c %D%/move.h \
 	%D%/plan.c %D%/plan.h \

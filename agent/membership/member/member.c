@@ -37,6 +37,7 @@ struct member {
 	struct loop *loop;
 	const struct identity *identity;
 	struct state *state;
+	struct recovery_profiles profiles;
 	void (*changed)(void *arg);
 	void *arg;
 
@@ -233,6 +234,16 @@ usec_t member_view_age(const struct member *m)
 struct replica *member_replica(struct member *m)
 {
 	return watch_session_replica(m->session);
+}
+
+const json *member_recovered(const struct member *m)
+{
+	return watch_session_recovered(m->session);
+}
+
+const struct recovery_profiles *member_profiles(const struct member *m)
+{
+	return &m->profiles;
 }
 
 void member_expect(struct member *m, int64_t revision)
@@ -453,6 +464,7 @@ static struct watch_session *make_session(struct member *m, const struct member_
 			.orders = config->orders,
 			.history = config->history,
 			.prefix = m->ec->prefix},
+		.profiles = &m->profiles,
 		.adopt = config->adopt,
 		.input = member_input,
 		.moved = member_on_moved,
@@ -492,6 +504,7 @@ int member_new(struct member **ret, const struct member_config *config, struct e
 	m->loop = config->rt->loop;
 	m->identity = config->rt->identity;
 	m->state = config->state;
+	m->profiles = config->profiles;
 	m->changed = config->changed;
 	m->arg = config->arg;
 	m->wake = loop_timer_new(m->loop, "member", member_on_wake, m);

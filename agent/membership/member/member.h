@@ -18,6 +18,7 @@
 
 #include "base/err.h"
 #include "base/usec.h"
+#include "copy/recovery.h"
 #include "core/coord.h"
 #include "etcd/client.h"
 #include "etcd/sync.h"
@@ -39,6 +40,7 @@ struct member_config {
 	struct state *state;
 	bool adopt;	  /* accept etcd as it is now, and end a hold */
 	bool has_helpers; /* a guard or a bridge may have the end of an earlier run's lease */
+	struct recovery_profiles profiles;
 	void (*changed)(void *arg);
 	void *arg;
 };
@@ -110,6 +112,9 @@ int member_resign(struct member *m, struct err *err) MUST_CHECK;
 usec_t member_view_age(const struct member *m);
 /* The copy of the database; belongs to the member. */
 struct replica *member_replica(struct member *m);
+/* Returns what the recovery at its start has to say (copy/recovery.h), as an array; NULL: that has not ended yet. */
+const json *member_recovered(const struct member *m);
+const struct recovery_profiles *member_profiles(const struct member *m);
 /* etcd applied a write of this agent below the prefix at this revision. A watch that does not
  * deliver it soon is taken for dead. */
 void member_expect(struct member *m, int64_t revision);

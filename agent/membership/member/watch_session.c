@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "copy/recovery.h"
 #include "copy/replica.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
@@ -25,7 +26,9 @@ struct watch_session {
 	struct watch_session_config config;
 	struct replica *replica;
 	struct watch_dispatch *dispatch;
-	struct etcd_sync *sync; /* NULL while the copy is being loaded */
+	struct recovery *recovery;
+	json *notes;		/* of the recovery */
+	struct etcd_sync *sync; /* NULL while the copy is being loaded, and during the recovery */
 	bool has_view;		/* the core has got its first view */
 	bool listed_own;	/* the current listing contains this member's record */
 	/* When this member's record was found deleted, USEC_NEVER: it exists. The copy is left as it
@@ -335,9 +338,8 @@ static void preload_key(const struct store_kv *kv, void *arg)
 	watch_dispatch_preload(s->dispatch, kv->key, kv->value, kv->value_len);
 }
 
-static void watch_session_on_loaded(const char *failure, void *arg)
+static void watch_session_follow(struct watch_session *s)
 {
-	struct watch_session *s = arg;
 	CLEANUP(freep) char *pulse = xasprintf("%s" KEY_PULSE, s->config.dispatch.prefix);
 	CLEANUP(freep) char *key = NULL;
 	struct newest newest = {NULL, 0};
@@ -348,8 +350,7 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		.seed = random_u64(),
 	};
 
-	if (!failure) {
-		replica_each_other(s->replica, preload_key, s);
+	if (replica_db(s->replica)) {
 		replica_each_other(s->replica, find_newest, &newest);
 		replica_each_below(s->replica, KEY_MEMBERS, count_cached_record, s);
 		sync.known_keys = (int64_t)replica_keys(s->replica);
@@ -359,11 +360,6 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		sync.known_key = key;
 		sync.known_mod = newest.mod;
 	}
-	if (failure)
-		log_debug("store", "%s", failure);
-	else if (!sync.known_revision)
-		log_info("store",
-			"the cache on disk may belong to another etcd cluster: reloading all keys");
 	if (sync.known_revision) {
 		const struct store_kv *own =
 			replica_get(s->replica, s->own_key + strlen(s->config.dispatch.prefix));
@@ -376,6 +372,55 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 			watch_session_on_own_deleted(s);
 	}
 	s->sync = etcd_sync_new(s->config.etcd, s->config.rt->loop, &sync, &sync_ops, s);
+}
+
+static void watch_session_on_recovered(bool forked, void *arg)
+{
+	struct watch_session *s = arg;
+
+	recovery_free(TAKE(s->recovery));
+	if (forked)
+		replica_set_outdated(s->replica);
+	watch_session_follow(s);
+}
+
+static void watch_session_on_recovery_failed(const char *why, void *arg)
+{
+	struct watch_session *s = arg;
+	CLEANUP(freep) char *text = xasprintf("the registry may be out of date: %s", why);
+
+	report_change(s->report, true, text);
+}
+
+/* An etcd that this member has not followed may have older data than the copy, in which installed nodes are armed. */
+static void watch_session_on_loaded(const char *failure, void *arg)
+{
+	struct watch_session *s = arg;
+	const struct recovery_config recovery = {
+		.loop = s->config.rt->loop,
+		.disk = s->config.rt->disk,
+		.etcd = s->config.etcd,
+		.prefix = s->config.dispatch.prefix,
+		.name = s->config.dispatch.identity->name,
+		.cache = s->replica,
+		.profiles = s->config.profiles,
+		.notes = s->notes,
+		.failed = watch_session_on_recovery_failed,
+		.done = watch_session_on_recovered,
+		.arg = s,
+	};
+
+	if (failure)
+		log_debug("store", "%s", failure);
+	else
+		replica_each_other(s->replica, preload_key, s);
+	if (failure || known_revision(s) || watch_session_held(s)) {
+		watch_session_follow(s);
+		return;
+	}
+	log_info("store",
+		"the cache on disk may belong to another etcd cluster: reloading all keys");
+	s->recovery = recovery_new(&recovery);
 }
 
 static void watch_session_on_list_again(const char *reason, void *arg)
@@ -476,6 +521,7 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 	s->own_key = xasprintf("%s" KEY_MEMBERS "%s", config->dispatch.prefix, id->name);
 	s->began = loop_now(config->rt->loop);
 	s->deleted_at = USEC_NEVER;
+	s->notes = json_new_array();
 	s->report = report_new(config->rt->loop, "sync", 0);
 	s->dispatch = watch_dispatch_new(&config->dispatch, config->input, config->arg);
 	s->replica = replica_new(&replica);
@@ -487,6 +533,8 @@ void watch_session_free(struct watch_session *s)
 {
 	if (!s)
 		return;
+	recovery_free(s->recovery);
+	json_free(s->notes);
 	replica_free(s->replica);
 	etcd_sync_free(s->sync);
 	watch_dispatch_free(s->dispatch);
@@ -502,6 +550,11 @@ struct replica *watch_session_replica(struct watch_session *s)
 	return s->replica;
 }
 
+const json *watch_session_recovered(const struct watch_session *s)
+{
+	return s->sync ? s->notes : NULL;
+}
+
 void watch_session_status(const struct watch_session *s, struct etcd_sync_status *ret)
 {
 	if (s->sync) {
@@ -509,7 +562,7 @@ void watch_session_status(const struct watch_session *s, struct etcd_sync_status
 		ret->current_at = current_at(s, ret);
 	} else {
 		*ret = (struct etcd_sync_status){
-			.state = "loading",
+			.state = s->recovery ? "comparing" : "loading",
 			.reason = "started",
 			.since = s->began,
 			.next = USEC_NEVER,

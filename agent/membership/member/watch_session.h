@@ -29,10 +29,12 @@
 #include "etcd/sync.h"
 #include "identity/runtime.h"
 #include "member/watch_dispatch.h"
+#include "wire/json.h"
 
 struct cluster_identity;
 struct etcd;
 struct watch_session;
+struct recovery_profiles;
 struct replica;
 
 struct watch_session_config {
@@ -41,6 +43,7 @@ struct watch_session_config {
 	struct cluster_identity *cluster;
 	const struct coord *coord;
 	struct watch_dispatch_config dispatch;
+	const struct recovery_profiles *profiles;
 	bool adopt; /* accept etcd as it is now, even if the copy contradicts it */
 	watch_dispatch_event_fn *input; /* takes each event for the core */
 	void (*moved)(void *arg);	/* the events of a view or a revision are complete */
@@ -54,6 +57,8 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 void watch_session_free(struct watch_session *session);
 
 struct replica *watch_session_replica(struct watch_session *session);
+/* Returns the array of recovery_config.notes; NULL: the recovery has not ended yet. */
+const json *watch_session_recovered(const struct watch_session *session);
 /* As etcd_sync_status(), but revision and current_at are 0 until the core has got its first
  * view. */
 void watch_session_status(const struct watch_session *session, struct etcd_sync_status *ret);

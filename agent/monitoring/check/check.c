@@ -38,6 +38,7 @@ struct check {
 	struct inspector_request *request; /* of periodic */
 	struct offers *offers;		   /* follow that request */
 	usec_t asked_at, facts_at; /* when the last inspection began, and the last that has ended */
+	usec_t profiles_at;	   /* like facts_at, for the profiles alone */
 	json *opened;		   /* see check/inspect.h */
 	bool timed_out;		   /* the last periodic inspection */
 };
@@ -158,6 +159,7 @@ static void check_on_report(const json *report, void *arg)
 
 	offers_free(TAKE(check->offers));
 	check->facts_at = check->asked_at;
+	check->profiles_at = check->asked_at;
 	check->timed_out = report_flag(report, "timed_out");
 	if (json_at(report, "opened")) {
 		json_free(check->opened);
@@ -206,6 +208,26 @@ bool check_refresh(struct check *check, usec_t since)
 	if (check->facts_at < since)
 		check_on_timer(check);
 	return check->facts_at >= since;
+}
+
+static void check_on_profiles(const json *report, void *arg)
+{
+	struct check *check = arg;
+
+	check->request = NULL;
+	check->profiles_at = check->asked_at;
+	if (json_at(report, "diskless") && check->env.parts->recorder)
+		recorder_set_diskless(check->env.parts->recorder, json_at(report, "diskless"));
+}
+
+bool check_refresh_profiles(struct check *check, usec_t since)
+{
+	if (check->profiles_at < since && !check->request && !check->offers) {
+		check->asked_at = loop_now(check->env.rt->loop);
+		check->request = inspector_ask(check->periodic, check_order(check),
+			CHECK_SECONDS * USEC_PER_SEC, check_on_profiles, check);
+	}
+	return check->profiles_at >= since;
 }
 
 /* ---- life ---- */

@@ -51,6 +51,8 @@ void check_attach(struct check *check);
 void check_detach(struct check *check);
 /* As status_refresh(), for the cheap tests. */
 bool check_refresh(struct check *check, usec_t since);
+/* The same for recorder_is_diskless(), also on a server whose confluent is not set up yet. */
+bool check_refresh_profiles(struct check *check, usec_t since);
 /* True: the last of these tests has timed out, and another member, if there is one, can't read its files either. */
 bool check_shared_files_hang(const struct check *check);
 

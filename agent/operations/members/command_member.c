@@ -31,6 +31,7 @@
 #include "record/orders.h"
 
 #define ADOPT_LIMIT  (20 * USEC_PER_SEC)
+#define ADOPT_NOTES  (8 * USEC_PER_SEC)
 #define ADOPT_POLL   (100 * USEC_PER_MSEC)
 #define RESIGN_LIMIT (5 * USEC_PER_SEC)
 /* for a leader to look at etcd, and to tell the others */
@@ -79,6 +80,21 @@ void command_gencert(struct command *cmd, const json *message UNUSED)
 	address_list_done(&addresses);
 }
 
+/* The member goes on by itself if this takes longer, and the log has its notes. */
+static void adopt_recovered(struct command *cmd, bool late)
+{
+	const struct member *member = cmd->env->parts->member;
+	const json *notes = member ? member_recovered(member) : NULL;
+	json *answer;
+
+	if (member && !notes && !late)
+		return;
+	answer = command_status_json("Accepted etcd as it is now");
+	if (notes && json_count(notes))
+		json_set(answer, "warnings", json_clone(notes));
+	command_reply(cmd, answer);
+}
+
 /* Restarts the member, which loads the invitation store again; so the store must be on disk before. */
 static void adopt_go(struct command *cmd)
 {
@@ -97,7 +113,7 @@ static void adopt_go(struct command *cmd)
 	if (env->restart(RESTART_ADOPT, &err, env->arg) < 0)
 		command_fail(cmd, err.text);
 	else
-		command_status(cmd, "Accepted etcd as it is now");
+		command_wait(cmd, adopt_recovered, ADOPT_NOTES);
 }
 
 /* A member on hold archives the data of its etcd if they are of the former history. The hold must last until then. */

@@ -47,6 +47,7 @@ struct order {
 	char *file;
 	const json *lost; /* as the administrator has named them */
 	int64_t revision; /* that the administrator was shown */
+	int64_t newest;	  /* see survey_known() */
 	struct loop_timer *progress;
 	char *doing; /* as last sent */
 	usec_t sent_at;
@@ -106,10 +107,13 @@ static void rescue_succeed(struct command *cmd)
 		cmd->env->rt->identity->name);
 	CLEANUP(freep) char *saved = replica_saved(member_replica(cmd->env->parts->member));
 	CLEANUP(freep) char *advice = saved ? saved_cache_advice(saved) : NULL;
+	CLEANUP(json_freep) json *warnings = json_clone(builtin_etcd_rescue_notes(cmd->env->etcd));
 	json *answer = command_status_json(status);
 
 	if (advice)
-		json_add_str(json_set(answer, "warnings", json_new_array()), advice);
+		json_add_str(warnings, advice);
+	if (json_count(warnings))
+		json_set(answer, "warnings", TAKE(warnings));
 	command_reply(cmd, answer);
 }
 
@@ -168,8 +172,8 @@ static void rescue_begin(struct command *cmd)
 		history_actor(api_peer_person(peer), "", actor);
 	order->begun = true;
 	if ((order->file && builtin_etcd_can_restore(cmd->env->etcd, &err) < 0) ||
-		builtin_etcd_rescue(cmd->env->etcd, order->file, actor, rescue_on_done, cmd, &err) <
-			0)
+		builtin_etcd_rescue(cmd->env->etcd, order->file, actor, order->newest,
+			rescue_on_done, cmd, &err) < 0)
 		command_fail(cmd, err.text);
 }
 
@@ -315,6 +319,7 @@ static void rescue_on_inquiry(int rc, const char *why, void *arg)
 		command_fail(cmd, err.text);
 	} else {
 		/* the membership is started again, and the command does not end with it */
+		order->newest = survey_known(survey);
 		inquiry_free(TAKE(order->inquiry));
 		cmd->ends_with_member = false;
 		rescue_begin(cmd);

@@ -428,9 +428,7 @@ static void replica_on_loaded(int rc, const char *why, void *arg)
 	log_info("store", "%zu keys at revision %" PRId64 " were read from %s in %s",
 		r->loaded_keys, r->mark.revision, r->folder,
 		num_format_duration(r->load_time, took));
-	if (r->config.outdated) {
-		replica_save(r);
-	} else {
+	if (!r->config.outdated) {
 		replica_disk_begin(r->disk, &loaded->frames);
 		replica_disk_complete(r->disk, &r->mark);
 	}
@@ -483,6 +481,11 @@ static void replica_drop_batch(struct replica *r)
 	r->batch_too_large = false;
 }
 
+void replica_set_outdated(struct replica *r)
+{
+	r->config.outdated = true;
+}
+
 void replica_begin(struct replica *r)
 {
 	snapshot_free_on(r->config.disk, TAKE(r->next));
@@ -490,7 +493,7 @@ void replica_begin(struct replica *r)
 	r->contradicted = false;
 	r->next = snapshot_new();
 	if (r->loaded && !r->saved && !r->has_listed &&
-		replica_make_mark(r).cluster_id != r->mark.cluster_id)
+		(r->config.outdated || replica_make_mark(r).cluster_id != r->mark.cluster_id))
 		replica_save(r);
 	replica_disk_begin(r->disk, NULL);
 }

@@ -39,8 +39,8 @@ struct replica_config {
 	const char *collective_id; /* a copy of another collective is refused */
 	usec_t disk_retry;	   /* after a failure; 0: a minute */
 	/* The copy on disk is from before etcd was rolled back or replaced. What was loaded can be read until the first
-	 * listing. Such a copy, and that of another etcd cluster, is saved unless the listing has all its changes
-	 * (copy/saved_cache.h). */
+	 * listing begins. Then such a copy, and that of another etcd cluster, is saved, unless the listing has all its
+	 * changes (copy/saved_cache.h). */
 	bool outdated;
 	/* Fills in cluster_id and raft_term. Called before each commit. */
 	void (*origin)(struct store_mark *mark, void *arg);
@@ -110,6 +110,8 @@ bool replica_has_registry(const struct replica *replica);
 
 /* ---- feeding: see struct etcd_sync_ops ---- */
 
+/* Sets replica_config.outdated, before the first listing. */
+void replica_set_outdated(struct replica *replica);
 void replica_begin(struct replica *replica);
 void replica_kv(struct replica *replica, const struct etcd_kv *kv);
 void replica_end(struct replica *replica, int64_t revision);

@@ -1,6 +1,7 @@
 agent_libagent_a_SOURCES += \
 	%D%/change_filter.c %D%/change_filter.h \
 	%D%/etcd_records.c %D%/etcd_records.h \
+	%D%/fork_record.c %D%/fork_record.h \
 	%D%/history.c %D%/history.h \
 	%D%/history_archive.c %D%/history_archive.h \
 	%D%/history_entry.c \

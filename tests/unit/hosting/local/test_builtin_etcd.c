@@ -310,7 +310,7 @@ static void attach(bool builtin)
 
 static int rescue(const char *file, struct caller *caller)
 {
-	return builtin_etcd_rescue(w.etcd, file, "root", on_done, caller, NULL);
+	return builtin_etcd_rescue(w.etcd, file, "root", 0, on_done, caller, NULL);
 }
 
 #define STATE(name)  ck_assert_str_eq(sm_name(builtin_etcd_state(w.etcd)), name)

@@ -17,6 +17,7 @@
 #include "cluster/files.h"
 #include "cluster/revoked.h"
 #include "conf/conf.h"
+#include "copy/recovery.h"
 #include "etcd/dbfile.h"
 #include "identity/install.h"
 #include "io/loop.h"
@@ -140,10 +141,22 @@ const struct supervisor_status *supervisor_status(const struct supervisor_client
 	return &process;
 }
 
+/* A new process has the setup of the files. */
+static void take_setup(void)
+{
+	struct local_etcd_facts facts;
+
+	local_etcd_facts(local, &facts);
+	free(process_setup);
+	process_setup = xstrdup(facts.files->setup);
+	process.setup = process_setup;
+}
+
 void supervisor_restart(struct supervisor_client *client UNUSED)
 {
 	w.starts++;
 	process.pid++;
+	take_setup();
 	process.state = w.cannot_start ? SUPERVISOR_FAILED : SUPERVISOR_RUNNING;
 	process.why = w.cannot_start ? w.cannot_start : "";
 	answers_at = loop_now(w.loop) + w.start_takes;
@@ -198,8 +211,9 @@ struct etcd_cluster_call {
 };
 
 int etcd_new(struct etcd **ret, struct loop *loop UNUSED, struct http *http UNUSED,
-	const struct etcd_config *config UNUSED, struct err *err UNUSED)
+	const struct etcd_config *config, struct err *err UNUSED)
 {
+	snprintf(w.listens, sizeof(w.listens), "%s", config->endpoints[0]);
 	*ret = NULL;
 	return 0;
 }
@@ -248,6 +262,48 @@ struct replica *member_replica(struct member *m UNUSED)
 	return NULL;
 }
 
+const struct recovery_profiles *member_profiles(const struct member *m UNUSED)
+{
+	return NULL;
+}
+
+struct recovery {
+	struct recovery_config config;
+	struct loop_timer *timer;
+};
+
+static void on_recovered(void *arg)
+{
+	const struct recovery *recovery = arg;
+
+	if (w.cannot_recover) {
+		recovery->config.failed(w.cannot_recover, recovery->config.arg);
+		return;
+	}
+	w.recoveries++;
+	recovery->config.done(true, recovery->config.arg);
+}
+
+struct recovery *recovery_new(const struct recovery_config *config)
+{
+	struct recovery *recovery = xmalloc(sizeof(*recovery));
+
+	/* No member must reach the older data. */
+	ck_assert(text_starts(w.listens, "https://127.") &&
+		  !text_starts(w.listens, "https://127.0."));
+	*recovery = (struct recovery){
+		*config, loop_timer_new(w.loop, "recovery", on_recovered, recovery)};
+	loop_timer_after(recovery->timer, USEC_PER_SEC);
+	return recovery;
+}
+
+void recovery_free(struct recovery *recovery)
+{
+	if (recovery)
+		loop_timer_free(recovery->timer);
+	free(recovery);
+}
+
 void revoked_read(struct revoked_list *list UNUSED, const struct replica *replica UNUSED)
 {
 }
@@ -291,6 +347,7 @@ void world_begin(const char *file)
 		.local = local,
 		.address = on_address,
 		.file = file,
+		.newest = w.newest,
 		.may_begin = on_may_begin,
 		.obstacle = on_obstacle,
 		.done = on_done,

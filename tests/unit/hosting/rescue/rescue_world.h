@@ -27,13 +27,16 @@ struct world {
 	enum world_restore restore;
 	const char *cannot_start; /* why the new etcd fails; NULL: it starts */
 	usec_t start_takes;
+	const char *cannot_recover; /* why the older data can't be corrected; NULL: they can */
+	int64_t newest;
 	const char *obstacle;
 	unsigned fault_at; /* the step that fails; 0: none */
 	bool cuts;	   /* all later ones fail, too */
 
 	/* What has happened. */
 	atomic_uint steps;
-	unsigned stops, starts;
+	unsigned stops, starts, recoveries;
+	char listens[64]; /* the URL of the last start */
 	bool done;
 	int rc;
 	struct err why, waits;

@@ -49,6 +49,35 @@ START_TEST(the_database_or_a_snapshot_is_restored)
 	ck_assert_str_eq(rescue_step(w.rescue), "restoring the data");
 	ends_well(_i ? 20 : WORLD_REVISION);
 	ck_assert_int_eq(world_revision(SNAPSHOT), 20);
+	ck_assert_uint_eq(w.recoveries, _i);
+}
+END_TEST
+
+START_TEST(the_database_is_older_data_if_a_member_has_newer_ones)
+{
+	w.newest = WORLD_REVISION + _i;
+	world_begin(NULL);
+	ends_well(WORLD_REVISION);
+	ck_assert_uint_eq(w.recoveries, _i);
+	assert_has(w.listens, "https://10.0.0.3:");
+}
+END_TEST
+
+START_TEST(older_data_stay_hidden_until_they_are_corrected_even_after_a_restart)
+{
+	w.newest = WORLD_REVISION + 1;
+	w.cannot_recover = "no space";
+	world_begin(NULL);
+	world_run(60 * USEC_PER_SEC);
+	assert_has(w.waits.text, "its nodes can't be disarmed: no space");
+	w.newest = 0;
+	world_boot();
+	world_run(60 * USEC_PER_SEC);
+	ck_assert(!w.done && !world_is_committed());
+	assert_has(w.listens, "https://127.");
+	w.cannot_recover = NULL;
+	ends_well(WORLD_REVISION);
+	ck_assert_uint_eq(w.recoveries, 1);
 }
 END_TEST
 
@@ -269,6 +298,8 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, the_database_or_a_snapshot_is_restored, 0, 2);
 	tcase_add_loop_test(
 		t, a_useless_source_is_refused_before_etcd_is_stopped, 0, 2 * ARRAY_SIZE(useless));
+	tcase_add_loop_test(t, the_database_is_older_data_if_a_member_has_newer_ones, 0, 2);
+	tcase_add_test(t, older_data_stay_hidden_until_they_are_corrected_even_after_a_restart);
 	tcase_add_test(t, a_snapshot_from_before_a_reinstallation_is_refused);
 	tcase_add_loop_test(t, a_snapshot_under_another_collective_key, 0, 2);
 	tcase_add_loop_test(t, a_link_or_a_damaged_file_is_refused_with_the_reason, 0, 7);

@@ -338,9 +338,20 @@ END_TEST
 START_TEST(a_saved_copy_outlasts_an_end_before_the_listing)
 {
 	restart_with_other_etcd(true);
+	replica_begin(replica);
 	restart();
 	ck_assert_ptr_null(replica_db(replica));
 	check_saved();
+}
+END_TEST
+
+/* The recovery that comes before the listing needs it again. */
+START_TEST(an_outdated_copy_stays_until_the_listing_begins)
+{
+	restart_with_other_etcd(true);
+	restart();
+	ck_assert_int_eq(replica_revision(replica), 10);
+	ck_assert_ptr_null(saved_cache_find(copy, NULL));
 }
 END_TEST
 
@@ -370,6 +381,7 @@ void add_disk_tests(TCase *t)
 	tcase_add_test(t, a_saved_copy_is_removed_when_the_rescue_reports_its_revision);
 	tcase_add_test(t, a_saved_copy_of_the_future_hides_no_later_one);
 	tcase_add_test(t, a_saved_copy_outlasts_an_end_before_the_listing);
+	tcase_add_test(t, an_outdated_copy_stays_until_the_listing_begins);
 	tcase_add_test(t, a_copy_that_cant_be_saved_is_not_replaced);
 	tcase_add_test(t, another_collectives_copy_is_not_used);
 	tcase_add_test(t, a_damaged_copy_is_not_used);

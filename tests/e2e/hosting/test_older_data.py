@@ -1,0 +1,209 @@
+"""etcd goes back to older data, in a rescue or from a snapshot of an external one: no node that has installed is armed
+again, and the saved cache brings back only what was lost."""
+
+import contextlib
+import glob
+import json
+import os
+import re
+import shutil
+import threading
+
+import pytest
+
+from harness.base.wait import wait_until
+
+pytestmark = pytest.mark.usefixtures("short_leases")
+
+SNAPSHOT = "mgt1@20200101-000000-r1"
+ARM = "deployment.pendingprofile=el9 deployment.apiarmed=once"
+INSTALLED = "deployment.pendingprofile= deployment.apiarmed= deployment.profile=el9"
+
+
+def state(member, node):
+    lines = member.run(f"nodeattrib {node} deployment").splitlines()
+    pairs = (re.fullmatch(r"\S+: deployment\.(\w+): ?(.*)", line).groups() for line in lines)
+    return {name: value for name, value in pairs if value}
+
+
+def lock(member, node, value):
+    member.request("update", f"/nodes/{node}/deployment/lock", {"lock": value})
+
+
+def armed_and_installed(member, save):
+    """n1 and g1 are armed in the snapshot, g1 by its group, and install afterwards. n2 is armed afterwards."""
+    member.run(f"nodegroupdefine rack {ARM}")
+    member.run(f"nodedefine n1 {ARM} crypted.selfapikey=former")
+    lock(member, "n1", "autolock")
+    member.run("nodedefine g1 groups=rack")
+    member.run("nodedefine n2")
+    member.run("nodedefine d1 deployment.pendingprofile=image deployment.apiarmed=continuous")
+    saved = save()
+    member.run(f"nodeattrib n1 {INSTALLED} crypted.selfapikey=present")
+    lock(member, "n1", "locked")
+    member.run("nodegroupattrib rack -c deployment.pendingprofile deployment.apiarmed")
+    member.run(f"nodeattrib n2 {ARM}")
+    return saved
+
+
+def save_snapshot(member):
+    os.makedirs(member.etcd_path("snapshots"), exist_ok=True)
+    answer = member.collective("etcdctl", "snapshot", "save", member.etcd_path("snapshots", SNAPSHOT))
+    assert answer.rc == 0, answer
+
+
+def lose_etcd(site, members):
+    site.saved(members)
+    for member in members:
+        member.power_off()
+        shutil.rmtree(member.etcd_path("data"))
+
+
+def saved_cache(member):
+    (saved,) = wait_until(lambda: glob.glob(os.path.join(member.state_dir, "copy", "saved-*")), "a saved cache")
+    return saved
+
+
+def assert_present_state(site, member, key):
+    assert state(member, "n1") == {"profile": "el9", "lock": "locked"}
+    assert site.stored("n1", "crypted.selfapikey") == key
+    assert not state(member, "g1")
+    assert state(member, "d1") == {"pendingprofile": "image", "apiarmed": "continuous"}
+
+
+def assert_nobody_was_active_before(site, members):
+    """A member serves nodes only with a view that is at least as new as its registration."""
+    fork = json.loads(site.etcd.get(site.key("etcd/fork")).value)
+    assert "open" not in fork
+    assert all(site.etcd.get(site.key(f"active/{m.title}")).mod_revision > int(fork["settled"]) for m in members)
+
+
+@contextlib.contextmanager
+def never_pending(servers, nodes):
+    seen, over = [], threading.Event()
+
+    def watch():
+        while not over.wait(0.01):
+            for server in servers:
+                has = server.state()["nodes"]
+                seen.extend(has.get(node, {}).get("deployment.pendingprofile", {}).get("value") for node in nodes)
+    watcher = threading.Thread(target=watch)
+    watcher.start()
+    try:
+        yield
+        assert watcher.is_alive()
+    finally:
+        over.set()
+        watcher.join()
+    assert seen and "el9" not in seen
+
+
+@pytest.mark.takes(40)
+@pytest.mark.essential
+@pytest.mark.needs("root")
+@pytest.mark.parametrize("killed", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_a_rescue_from_a_snapshot_keeps_the_state_of_the_cache(new_site, killed):
+    site = new_site().start(2)
+    site.wait_voters(1, 1)
+    members = mgt1, mgt2 = site.agents
+    site.run("noderemove n1,n2")
+    armed_and_installed(mgt1, lambda: save_snapshot(mgt1))
+    key = site.stored("n1", "crypted.selfapikey")
+    site.serving()
+    site.saved(members)
+    with contextlib.ExitStack() as stack:
+        for server in site.servers:
+            stack.enter_context(server.may_lose("confluent", "guard", "bridge"))
+        lose_etcd(site, members)
+        for server in site.servers:
+            server.agent.power_on()
+            server.revive(("confluent", "guard", "bridge"))
+        with never_pending(site.servers, ["n1", "g1"]):
+            if killed:
+                starts = mgt1.text.count("of the etcd cluster")
+                command = mgt1.spawn("rescue", "--yes", "--snapshot", SNAPSHOT)
+                wait_until(lambda: mgt1.text.count("of the etcd cluster") > starts, "the new etcd", every=0.005)
+                mgt1.kill()
+                command.wait()
+                mgt1.start()
+            else:
+                answer = mgt1.collective("rescue", "--yes", "--snapshot", SNAPSHOT)
+                assert answer.rc == 0 and "from this server's cache" in answer.err, answer
+                assert "for: g1,n" in answer.err and "nodeattrib" not in answer.err, answer
+            site.settled(members)
+            site.serving()
+    assert_nobody_was_active_before(site, members)
+    assert_present_state(site, mgt2, key)
+    assert state(mgt2, "n2") == {"pendingprofile": "el9", "apiarmed": "once"}
+    for server in site.servers:
+        server.has("n1", "deployment.lock", "locked")
+        server.has("n2", "deployment.pendingprofile", "el9")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.essential
+def test_without_a_cache_no_node_is_armed_and_a_later_member_brings_keys_and_locks(new_site, tmp_path):
+    (tmp_path / "public/os/image").mkdir(parents=True)
+    (tmp_path / "public/os/image/rootimg.sfs").touch()
+    site = new_site(confluent=None, hardware={"files": str(tmp_path)})
+    members = mgt1, mgt2 = site.grown(2)
+    armed_and_installed(mgt1, lambda: save_snapshot(mgt1))
+    lock(mgt1, "g1", "locked")
+    key = site.stored("n1", "crypted.selfapikey")
+    lose_etcd(site, members)
+    shutil.rmtree(mgt1.state_dir)
+    mgt1.power_on()
+    answer = mgt1.collective("rescue", "--yes", "--snapshot", SNAPSHOT)
+    assert answer.rc == 0, answer
+    assert re.findall("nodeattrib .*", answer.err) == [f"nodeattrib 'g1,n1' {ARM}"], answer
+    assert state(mgt1, "n1") == {"lock": "autolock"} and not state(mgt1, "g1") and not state(mgt1, "n2")
+    assert site.stored("n1", "crypted.selfapikey") not in (None, key)
+    site.settled([mgt1])
+    assert_nobody_was_active_before(site, [mgt1])
+
+    mgt1.run("nodeattrib g1 deployment.pendingprofile=el10")
+    mgt2.power_on()
+    site.settled(members)
+    assert state(mgt1, "g1") == {"pendingprofile": "el10"} and not state(mgt1, "n2")
+    assert f"nodeattrib 'n2' {ARM}" in mgt2.text
+    mgt1.run("nodeattrib g1 deployment.pendingprofile=")
+    assert_present_state(site, mgt1, key)
+
+
+@pytest.mark.takes(25)
+def test_a_rescue_from_the_newest_data_keeps_all(new_site):
+    site = new_site(confluent=None)
+    members = mgt1, mgt2 = site.grown(2)
+    mgt1.run(f"nodedefine n1 {ARM}")
+    site.saved(members)
+    mgt1.power_off()
+    mgt2.loses_quorum()
+    answer = mgt2.collective("rescue", "--yes", "--lost", "mgt1")
+    assert answer.rc == 0 and "Warning" not in answer.err, answer
+    assert state(mgt2, "n1") == {"pendingprofile": "el9", "apiarmed": "once"}
+
+
+@pytest.mark.takes(25)
+@pytest.mark.essential
+def test_an_external_etcd_that_was_restored_is_corrected_when_it_is_adopted(world):
+    members = mgt1, mgt2 = world.collective(2)
+    etcd = world.cluster.members[0]
+
+    def save():
+        older = etcd.save()
+        etcd.restart()
+        world.settled(members)
+        return older
+    older = armed_and_installed(mgt1, save)
+    key = world.stored("n1", "crypted.selfapikey")
+    world.saved(members)
+    etcd.restore(older)
+    for member in members:
+        wait_until(lambda m=member: m.raw_show()["state"] == "held", f"{member.title} to be held")
+    answer = mgt1.collective("adopt")
+    assert answer.rc == 0 and "for: g1,n1" in answer.err and f"nodeattrib 'n2' {ARM}" in answer.err, answer
+    assert mgt2.collective("adopt").rc == 0
+    world.settled(members)
+    assert_nobody_was_active_before(world, members)
+    assert_present_state(world, mgt2, key)
+    assert not state(mgt2, "n2")
