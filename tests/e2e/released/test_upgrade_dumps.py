@@ -1,6 +1,7 @@
 """The dumps that each release wrote of an untidy site (record_dumps.py) restore that site."""
 
 import json
+import shlex
 
 import pytest
 
@@ -30,7 +31,10 @@ def comparable(text):
 @pytest.mark.parametrize("release", RECORDED)
 def test_a_dump(members, tmp_path, release):
     mgt1, recorded = members[0], RECORDED[release]
-    collective(mgt1, "restore", unpack(recorded["dump"], tmp_path / "old"))
+    restored = json.loads(collective(mgt1, "restore", unpack(recorded["dump"], tmp_path / "old"), "--json").out)
+    # Two nodes were armed, which only the printed line brings back.
+    assert mgt1.run("nodelist deployment.apiarmed=once") == ""
+    mgt1.run(*shlex.split(*restored["deploy"]))
     collective(mgt1, "dump", "--skipkeys", str(tmp_path / "new"))
     assert comparable((tmp_path / "new/main.json").read_text("utf-8")) == comparable(recorded["dump"]["main.json"])
     for name, value in recorded["secrets"]["n2"].items():
