@@ -89,12 +89,9 @@ struct cluster_controller {
 static void voter_removal_set(
 	struct voter_removal *ret, uint64_t id, const char *name, const struct voters_step *step)
 {
-	/* "removes etcd on mgt3: WHY" */
-	const char *why = strstr(step->reason, ": ");
-
 	ret->id = id;
 	snprintf(ret->name, sizeof(ret->name), "%.*s", NAME_MAX_LEN, name);
-	snprintf(ret->why, sizeof(ret->why), "%s", why ? why + 2 : "");
+	snprintf(ret->why, sizeof(ret->why), "%s", step->why);
 }
 
 static const struct etcd_record_member *voter_history_find(

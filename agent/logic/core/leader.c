@@ -19,6 +19,8 @@
 #include "config.h"
 #include "core/leader.h"
 
+#include <assert.h>
+
 #include "base/macros.h"
 #include "base/text.h"
 
@@ -142,6 +144,28 @@ static void leader_view_key_put(
 }
 
 /* ---- the machine ---- */
+
+/* These hold between any two calls. */
+static void leader_assert_invariants(const struct leader *l)
+{
+	switch ((enum leader_state)l->sm.state) {
+	case LEADER_FOLLOWER:
+	case LEADER_WAITING:
+	case LEADER_CAMPAIGNING:
+		/* No write can be fenced with the key of a former term. */
+		assert(!l->fence && !l->fence_lease);
+		break;
+	case LEADER_LEADER:
+	case LEADER_SUSPENDED:
+	case LEADER_RESIGNING:
+		/* A term belongs to one lease, and ends with it. */
+		assert(l->fence_lease);
+		break;
+	case LEADER_CONFIRMING:
+		/* It is reached both with a term and after a campaign whose outcome is unknown. */
+		break;
+	}
+}
 
 void leader_init(struct leader *l, usec_t pulse_every, struct prng *prng, usec_t now,
 	sm_observe_fn *observe, void *arg)
@@ -402,6 +426,7 @@ static void leader_step_orphan(struct leader *l, usec_t now, const struct leader
 
 bool leader_step(struct leader *l, usec_t now, const struct leader_view *v)
 {
+	leader_assert_invariants(l);
 	if (now >= l->hold_until)
 		l->hold_until = 0;
 	leader_step_orphan(l, now, v);
@@ -478,7 +503,11 @@ bool leader_next(
 		ret->active_rev = self->active.mod_rev;
 	ret->leader_rev = l->fence;
 	switch (ret->kind) {
+	case ACTION_RESIGN:
+		assert(l->sm.state == LEADER_RESIGNING);
+		break;
 	case ACTION_CAMPAIGN:
+		assert(!l->fence);
 		ret->lease = l->campaign_lease = v->lease->id;
 		ret->leader_rev = 0;
 		break;
@@ -490,6 +519,7 @@ bool leader_next(
 		ret->leader_rev = l->orphan_rev;
 		break;
 	case ACTION_PULSE:
+		assert(l->sm.state == LEADER_LEADER);
 		ret->lease = v->lease->id;
 		break;
 	default:

@@ -15,6 +15,7 @@
 
 #include "core/lease.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "base/macros.h"
@@ -48,6 +49,20 @@ const struct sm_machine lease_machine = {
 	.states = states,
 	.count = ARRAY_SIZE(states),
 };
+
+/* These hold between any two calls. */
+static void lease_assert_invariants(const struct lease *l)
+{
+	const bool has_lease = l->sm.state != LEASE_NONE && l->sm.state != LEASE_LOST;
+
+	/* The id is chosen before the grant is sent, and forgotten with the lease, so a lost one is never renewed. */
+	assert(has_lease == (l->id != 0));
+	/* Only an answer of etcd about this very lease gives it a validity. */
+	assert(l->valid_until == 0 || (has_lease && l->sm.state != LEASE_GRANTING));
+	assert(l->valid_until != 0 || l->sm.state != LEASE_HELD);
+	/* The active key moves to a successor only while the former lease is held. */
+	assert(!l->former || l->sm.state == LEASE_HELD);
+}
 
 usec_t lease_margin(int64_t ttl)
 {
@@ -207,6 +222,7 @@ static void lease_request(struct lease *l, usec_t now)
 
 bool lease_step(struct lease *l, usec_t now)
 {
+	lease_assert_invariants(l);
 	if (!lease_saved(l) && now >= l->save_deadline) {
 		l->save_waived = true;
 		return true;
@@ -248,6 +264,7 @@ bool lease_step(struct lease *l, usec_t now)
 bool lease_next(struct lease *l, usec_t now, uint64_t id, struct action *ret)
 {
 	if (attempt_next(&l->keepalive, now, id, ACTION_KEEPALIVE, l->id, ret)) {
+		assert(l->id != 0);
 		l->sent_keepalive = l->id;
 		ret->ttl = l->ttl;
 	} else if (attempt_next(&l->grant, now, id, ACTION_GRANT, l->id, ret)) {

@@ -8,6 +8,7 @@
 #include "config.h"
 #include "core/voters.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -335,6 +336,16 @@ static bool PRINTF_LIKE(4, 5) voters_take(
 	return true;
 }
 
+static bool voters_remove(struct voters_picture *p, size_t member, const char *why)
+{
+	const struct voters_member *m = &p->view->members[member];
+
+	snprintf(p->step->why, sizeof(p->step->why), "%s", why);
+	text_drop_partial_char(p->step->why);
+	return voters_take(p, VOTERS_REMOVE, member, "removing %s on %s: %s",
+		m->learner ? "the learner" : "etcd", voters_name_of(p, m), why);
+}
+
 /* ---- nothing can be changed ---- */
 
 static bool voters_has_no_majority(struct voters_picture *p)
@@ -418,10 +429,12 @@ static bool voters_correct_address(struct voters_picture *p)
 		if (!voters_has_new_url(p, m))
 			continue;
 		/* 3.4 would list it as a voter from then on, which it is not */
-		if (m->learner)
-			return voters_take(p, VOTERS_REMOVE, i,
-				"removing the learner on %s: it has another address: %s",
-				host->name, host->url);
+		if (m->learner) {
+			char why[VOTERS_REASON_MAX];
+
+			snprintf(why, sizeof(why), "it has another address: %s", host->url);
+			return voters_remove(p, i, why);
+		}
 		if (voters_has_left_url(p, m) && !voters_listed_at(p, host->url) &&
 			!voters_is_outbid(p, m))
 			return voters_list_anew(p, VOTERS_UPDATE, i);
@@ -455,6 +468,14 @@ static bool voters_park(struct voters_picture *p, size_t i, const char *successo
 		voters_name_of(p, m), p->step->url, successor);
 }
 
+static bool voters_remove_displaced(struct voters_picture *p, size_t i, const char *successor)
+{
+	char why[VOTERS_REASON_MAX];
+
+	snprintf(why, sizeof(why), "%s has its address", successor);
+	return voters_remove(p, i, why);
+}
+
 static bool voters_free_address(struct voters_picture *p)
 {
 	for (size_t i = 0; i < p->view->n_members; i++) {
@@ -470,9 +491,7 @@ static bool voters_free_address(struct voters_picture *p)
 			voters_wait_for(p, "%s has the address %s, which etcd still lists for %s",
 				host->name, host->url, voters_name_of(p, holder));
 		else if (holder->learner)
-			return voters_take(p, VOTERS_REMOVE, at,
-				"removing the learner on %s: %s has its address",
-				voters_name_of(p, holder), host->name);
+			return voters_remove_displaced(p, at, host->name);
 		else
 			return voters_park(p, at, host->name);
 	}
@@ -528,8 +547,7 @@ static bool voters_remove_voter(struct voters_picture *p, size_t i, const char *
 			voters_name_of(p, m));
 	if (m->leads)
 		return voters_hand_over(p, m, "to be removed");
-	return voters_take(
-		p, VOTERS_REMOVE, i, "removing etcd on %s: %s", voters_name_of(p, m), why);
+	return voters_remove(p, i, why);
 }
 
 /* Why a voter has to go before anything else changes; NULL: it need not. */
@@ -605,8 +623,7 @@ static bool voters_remove_faulty_learner(struct voters_picture *p)
 		if (!why)
 			continue;
 		p->step->failed = voters_goes_on(p, m) && host->active && voters_is_gone(p, m);
-		return voters_take(p, VOTERS_REMOVE, i, "removing the learner on %s: %s",
-			voters_name_of(p, m), why);
+		return voters_remove(p, i, why);
 	}
 	return false;
 }
@@ -888,6 +905,30 @@ static void voters_rest(struct voters_picture *p)
 			"survives the loss of any one");
 }
 
+/* What no rule may break, whichever has chosen the step. */
+static void voters_assert_safe(const struct voters_picture *p)
+{
+	const struct voters_step *step = p->step;
+	const struct voters_member *m =
+		step->member == VOTERS_NOWHERE ? NULL : &p->view->members[step->member];
+
+	if (step->kind == VOTERS_NOTHING)
+		return;
+	assert(p->answering >= voters_majority(p->voters));
+	/* A change is made durable before the next one begins. */
+	assert(p->view->unwritten == (step->kind == VOTERS_WRITE));
+	/* A server begins as a learner, and etcd takes only one at a time. */
+	if (step->kind == VOTERS_ADD)
+		assert(!p->has_learner && p->answering == p->voters);
+	if (step->kind == VOTERS_PROMOTE)
+		assert(m && m->learner);
+	/* The last voter has the only copy of the data, and the leader hands over first. */
+	if (step->kind == VOTERS_REMOVE)
+		assert(m && (m->learner || (p->voters > 1 && !m->leads)));
+	if (step->kind == VOTERS_HAND_OVER)
+		assert(m && !m->learner && m->answers && m->in_sync);
+}
+
 void voters_decide(const struct voters_view *view, struct voters_step *ret)
 {
 	struct voters_picture p = {.view = view, .step = ret, .candidate = VOTERS_NOWHERE};
@@ -898,8 +939,10 @@ void voters_decide(const struct voters_view *view, struct voters_step *ret)
 	if (voters_has_no_majority(&p) || voters_has_no_leader(&p) || voters_keep_last_change(&p) ||
 		voters_correct_address(&p) || voters_free_address(&p) ||
 		voters_remove_faulty_voter(&p) || voters_remove_faulty_learner(&p) ||
-		voters_restart_one(&p) || voters_remove_surplus_voter(&p) || voters_grow(&p))
+		voters_restart_one(&p) || voters_remove_surplus_voter(&p) || voters_grow(&p)) {
+		voters_assert_safe(&p);
 		return;
+	}
 	voters_set_alarm(&p);
 	voters_rest(&p);
 }

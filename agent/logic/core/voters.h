@@ -115,6 +115,7 @@ struct voters_step {
 	/* Decide again at this time even if nothing has changed. USEC_NEVER: only after a change. */
 	usec_t again;
 	bool failed; /* with VOTERS_REMOVE: remember the time as failed_at of `host` */
+	char why[VOTERS_REASON_MAX]; /* with VOTERS_REMOVE: the cause alone, for the history */
 	/* For the log and for `show`: what is done, or what is waited for and would help. */
 	char reason[VOTERS_REASON_MAX];
 };
