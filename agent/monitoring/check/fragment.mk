@@ -4,6 +4,8 @@ agent_libagent_a_SOURCES += \
 	%D%/check.c %D%/check.h \
 	%D%/differences.c %D%/differences.h \
 	%D%/inspect.c %D%/inspect.h \
+	%D%/inspect_keys.c %D%/inspect_ports.c %D%/inspect_site.c %D%/inspect_tree.c \
+	%D%/inspection.c %D%/inspection.h \
 	%D%/inspector.c %D%/inspector.h \
 	%D%/name_survey.c %D%/name_survey.h \
 	%D%/offers.c %D%/offers.h \
