@@ -55,7 +55,8 @@ TESTS += $(UNIT_TESTS)
 LONG_UNIT_TESTS = \
 	access/remote/test_sockets confluent/hardware/test_feed confluent/hardware/test_session \
 	helpers/bridge/test_splice helpers/guard/test_client helpers/supervisor/test_supervisor \
-	hosting/cluster/test_controller hosting/cluster/test_host hosting/migration/test_migration \
+	hosting/cluster/test_controller hosting/cluster/test_host hosting/cluster/test_host_move \
+	hosting/migration/test_migration \
 	hosting/peers/test_peers hosting/rescue/test_rescue lib/io/test_http lib/trust/test_backup_keys \
 	logic/core/test_planner logic/noderange/test_natsort logic/noderange/test_noderange_laws \
 	logic/noderange/test_noderange_limits logic/plan/test_plan membership/channel/test_channel \
