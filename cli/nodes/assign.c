@@ -175,8 +175,6 @@ int assign_file(struct assignments *a, const char *path, struct err *err)
 	bool open = false; /* the last word ended with its '=' */
 	int rc = textfile_read(path, &text, err);
 
-	if (rc == 0 && memchr(buf_cstr(&text), '\0', text.len))
-		rc = err_set(err, -EINVAL, "%s: not a text file", path);
 	if (rc == 0)
 		rc = textfile_check(&text, path, err);
 	s.at = text.data;

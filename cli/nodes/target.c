@@ -72,8 +72,6 @@ static int join_lines(const struct buf *text, const char *name, char **ret, stru
 			name, TARGET_MAX);
 	if (joined.len == 0)
 		return err_set(err, -EINVAL, "%s: empty input, expected a noderange", name);
-	if (memchr(joined.data, '\0', joined.len))
-		return err_set(err, -EINVAL, "%s: not a text file", name);
 	*ret = buf_take(&joined);
 	return 0;
 }

@@ -2,87 +2,79 @@
 #include "base/textfile.h"
 
 #include <errno.h>
+#include <iconv.h>
 #include <stdbool.h>
-#include <stdint.h>
 #include <string.h>
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 
-#define SURROGATES     0xd800u /* first halves of surrogate pairs, followed by the second halves */
-#define SECOND_HALVES  0xdc00u
-#define SURROGATES_END 0xe000u
-
-enum encoding { UTF_8, UTF_16_LE, UTF_16_BE, UTF_32 };
-
 struct mark {
-	enum encoding encoding;
+	const char *encoding;
 	size_t len;
 	const char *bytes;
 };
 
 /* UTF-32 comes first, because its little-endian mark begins with that of UTF-16. */
 static const struct mark marks[] = {
-	{UTF_32, 4, "\xff\xfe\0\0"},
-	{UTF_32, 4, "\0\0\xfe\xff"},
-	{UTF_8, 3, "\xef\xbb\xbf"},
-	{UTF_16_LE, 2, "\xff\xfe"},
-	{UTF_16_BE, 2, "\xfe\xff"},
+	{"UTF-32LE", 4, "\xff\xfe\0\0"},
+	{"UTF-32BE", 4, "\0\0\xfe\xff"},
+	{"UTF-8", 3, "\xef\xbb\xbf"},
+	{"UTF-16LE", 2, "\xff\xfe"},
+	{"UTF-16BE", 2, "\xfe\xff"},
 };
 
-static enum encoding encoding_of(const struct buf *b, size_t *ret_mark)
+/* Removes the byte-order mark, and returns the encoding that it names. */
+static const char *take_mark(struct buf *b)
 {
-	*ret_mark = 0;
-	for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
-		if (b->len < marks[i].len || memcmp(b->data, marks[i].bytes, marks[i].len) != 0)
-			continue;
-		*ret_mark = marks[i].len;
-		return marks[i].encoding;
-	}
-	/* Without a mark: a text has no NUL, and these files begin with ASCII characters. */
-	if (b->len >= 2 && b->len % 2 == 0 && !b->data[0] != !b->data[1])
-		return b->data[0] ? UTF_16_LE : UTF_16_BE;
-	return UTF_8;
-}
-
-static uint32_t unit_at(const char *p, bool big)
-{
-	const unsigned char *u = (const unsigned char *)p;
-
-	return big ? (uint32_t)u[0] << 8 | u[1] : (uint32_t)u[1] << 8 | u[0];
-}
-
-static int from_utf16(struct buf *b, size_t mark, bool big, const char *name, struct err *err)
-{
-	/* two bytes of UTF-16 become at most three of UTF-8, and four become four */
-	struct buf out = BUF_INIT(MAX(b->max, b->len / 2 * 3));
-	char *to = buf_reserve(&out, b->len / 2 * 3);
-	const char *end = b->data + b->len;
-	bool broken = (b->len - mark) % 2 != 0;
-
-	for (const char *p = b->data + mark; !broken && p < end; p += 2) {
-		uint32_t c = unit_at(p, big);
-		uint32_t next = end - p >= 4 ? unit_at(p + 2, big) : 0;
-
-		if (c >= SURROGATES && c < SURROGATES_END) {
-			broken = c >= SECOND_HALVES || next < SECOND_HALVES ||
-				 next >= SURROGATES_END;
-			c = 0x10000 + ((c - SURROGATES) << 10) + (next - SECOND_HALVES);
-			p += 2;
+	for (const struct mark *mark = marks; mark < marks + ARRAY_SIZE(marks); mark++) {
+		if (b->len >= mark->len && memcmp(b->data, mark->bytes, mark->len) == 0) {
+			buf_consume(b, mark->len);
+			return mark->encoding;
 		}
-		if (!broken)
-			out.len += text_put_char(to + out.len, c);
 	}
+	return "UTF-8";
+}
+
+static int convert(struct buf *b, const char *encoding, const char *name, struct err *err)
+{
+	/* Two bytes become at most three of UTF-8, and four become four. */
+	size_t room = b->len / 2 * 3, left = b->len;
+	struct buf out = BUF_INIT(MAX(b->max, room));
+	const iconv_t converter = iconv_open("UTF-8", encoding);
+	char *from = b->data, *to;
+	bool damaged;
+
+	if (converter == (iconv_t)-1)
+		return err_errno(err, -errno, "cannot convert %s from %s", name, encoding);
+	to = buf_reserve(&out, room);
+	damaged = iconv(converter, &from, &left, &to, &room) == (size_t)-1;
+	iconv_close(converter);
+	out.len = (size_t)(to - out.data);
+	*to = '\0';
 	buf_wipe(b);
-	if (broken) {
-		buf_wipe(&out);
-		return err_set(err, -EINVAL,
-			"%s is damaged: it starts like UTF-16 but is not valid UTF-16", name);
-	}
-	out.data[out.len] = '\0';
 	*b = out;
-	return 0;
+	if (!damaged)
+		return 0;
+	buf_wipe(b);
+	return err_set(err, -EINVAL, "%s is damaged: it starts like %.6s but is not valid %.6s",
+		name, encoding, encoding);
+}
+
+static int refuse_nul(const struct buf *b, const char *name, struct err *err)
+{
+	const char *nul = memchr(b->data, '\0', b->len);
+	unsigned line = 1;
+
+	if (!nul)
+		return 0;
+	for (const char *p = b->data; p < nul; p++)
+		line += *p == '\n';
+	return err_set(err, -EINVAL,
+		"%s: line %u: contains a NUL byte, as UTF-16 without a byte-order mark does: save "
+		"it as UTF-8",
+		name, line);
 }
 
 static void convert_line_ends(struct buf *b)
@@ -100,23 +92,15 @@ static void convert_line_ends(struct buf *b)
 
 int textfile_decode(struct buf *b, const char *name, struct err *err)
 {
-	enum encoding encoding;
-	size_t mark;
+	const char *encoding = take_mark(b);
 	int rc = 0;
 
-	if (!b->len)
-		return 0;
-	encoding = encoding_of(b, &mark);
-	if (encoding == UTF_32)
-		return err_set(err, -EINVAL,
-			"%s is in UTF-32; convert it: iconv -f UTF-32 -t UTF-8 FILE >NEW", name);
-	if (encoding == UTF_8)
-		buf_consume(b, mark);
-	else
-		rc = from_utf16(b, mark, encoding == UTF_16_BE, name, err);
-	if (rc == 0 && b->len)
-		convert_line_ends(b);
-	return rc;
+	if (b->len && !text_eq(encoding, "UTF-8"))
+		rc = convert(b, encoding, name, err);
+	if (rc < 0 || !b->len)
+		return rc;
+	convert_line_ends(b);
+	return refuse_nul(b, name, err);
 }
 
 int textfile_read(const char *path, struct buf *b, struct err *err)

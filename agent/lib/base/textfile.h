@@ -1,10 +1,9 @@
 /*
  * Text files that people write, with any editor.
  *
- * The result is UTF-8 with "\n" at the end of each line: a byte-order mark is dropped, UTF-16 (with
- * or without a mark) is converted, and "\r\n" and "\r" end a line too. For any other encoding that
- * is recognised, the error names it and says how to convert the file. Bytes that are not UTF-8 are
- * kept: textfile_check() finds them.
+ * The result is UTF-8 with "\n" at the end of each line: a byte-order mark is dropped, UTF-16 and UTF-32 with such a mark are
+ * converted, and "\r\n" and "\r" end a line too. A NUL is refused. Other bytes that are not UTF-8 are kept: textfile_check()
+ * finds them.
  */
 #ifndef BASE_TEXTFILE_H
 #define BASE_TEXTFILE_H

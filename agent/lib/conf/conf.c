@@ -490,7 +490,7 @@ static struct conf *conf_read_text(
 	if (buf_str(text, "") < 0)
 		abort();
 	r.text = text->data;
-	if (!scan_text(text->data, text->len, file, problems, &r.numbers))
+	if (!scan_text(text->data, file, problems, &r.numbers))
 		return NULL;
 	read_syntax(&r);
 	rules_check(conf, r.refused, file, problems);

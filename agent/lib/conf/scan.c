@@ -9,7 +9,6 @@
  *   version. So it is reported here and replaced by 0.
  * - A comment that is not closed hides the rest of the file.
  * - A missing quote is reported only where the next text ends.
- * - A NUL ends the text.
  * - A name that is there twice ends the parsing, see scan_mark_names().
  */
 #include "config.h"
@@ -97,8 +96,8 @@ static void check_include(struct scan *scan, const char *p)
 	scan->refused = true;
 }
 
-bool scan_text(char *text, size_t len, const char *file, struct conf_problems *problems,
-	struct scan_numbers *numbers)
+bool scan_text(
+	char *text, const char *file, struct conf_problems *problems, struct scan_numbers *numbers)
 {
 	struct scan scan = {.file = file, .problems = problems, .numbers = numbers, .line = 1};
 	enum { SETTINGS, QUOTES, LINE_COMMENT, COMMENT } where = SETTINGS;
@@ -149,10 +148,6 @@ bool scan_text(char *text, size_t len, const char *file, struct conf_problems *p
 	}
 	if (where == COMMENT)
 		problem_add(problems, file, opened, "unterminated comment (expected */)");
-	if ((size_t)(p - text) < len) {
-		problem_add(problems, file, scan.line, "contains a NUL byte (expected text)");
-		scan.refused = true;
-	}
 	return !scan.refused;
 }
 

@@ -15,10 +15,9 @@ struct scan_numbers {
 	unsigned line[CONF_PROBLEMS_MAX];
 };
 
-/* Reports problems, and replaces numbers that are too large by 0. False: libconfig must not parse the text. text
- * must end with a NUL, which len does not include. */
-bool scan_text(char *text, size_t len, const char *file, struct conf_problems *problems,
-	struct scan_numbers *numbers);
+/* Reports problems, and replaces numbers that are too large by 0. False: libconfig must not parse the text. */
+bool scan_text(
+	char *text, const char *file, struct conf_problems *problems, struct scan_numbers *numbers);
 
 /* Returns the beginning of the line with that number. The first line is number 1. */
 const char *scan_line(const char *text, unsigned line);

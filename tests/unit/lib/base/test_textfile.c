@@ -29,8 +29,8 @@ static const struct {
 	       "a\0\r\0\n\0"),
 		"a\n"},
 	{BYTES("\xfe\xff\0a\0\n"), "a\n"},
-	{BYTES("a\0b\0"), "ab"},
-	{BYTES("\0a\0b"), "ab"},
+	{BYTES("\xff\xfe\0\0a\0\0\0"), "a"},
+	{BYTES("\0\0\xfe\xff\0\0\0a"), "a"},
 	/* one, two, three and four bytes of UTF-8 */
 	{BYTES("\xff\xfe"
 	       "e\0\xe9\0\xac\x20\x3d\xd8\x00\xde"),
@@ -58,8 +58,8 @@ static const struct {
 	size_t len;
 	const char *why;
 } broken[] = {
-	{BYTES("\xff\xfe\0\0a\0\0\0"), "f is in UTF-32; convert it: iconv"},
-	{BYTES("\0\0\xfe\xff\0\0\0a"), "f is in UTF-32; convert it: iconv"},
+	{BYTES("a\0b\0"), "f: line 1: contains a NUL byte, as UTF-16 without"},
+	{BYTES("a\rb\0"), "f: line 2: contains a NUL byte"},
 	{BYTES("\xff\xfe"
 	       "a\0b"),
 		"f is damaged: it starts like UTF-16 but is not valid UTF-16"},

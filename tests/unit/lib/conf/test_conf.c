@@ -167,7 +167,7 @@ START_TEST(a_nul_does_not_hide_what_follows)
 
 	ck_assert_int_eq(
 		conf_parse_string(&conf, text, sizeof(text) - 1, "text", &problems), -EINVAL);
-	expect_problem(0, "text:2: contains a NUL byte");
+	expect_problem(0, "text: line 2: contains a NUL byte");
 }
 END_TEST
 
@@ -323,7 +323,8 @@ START_TEST(loopback_endpoints)
 {
 	static const char *const yes[] = {"http://127.0.0.1:2379", "https://localhost:2379",
 		"http://LocalHost:1", "http://127.9.9.9:1", "http://[::1]:2379",
-		"http://[::ffff:127.0.0.1]:1", "http://0.0.0.0:1", "http://a.localhost:1"};
+		"http://[::ffff:127.0.0.1]:1", "http://0.0.0.0:1", "http://a.localhost:1",
+		"http://127.1:1", "http://localhost.localdomain:1", "http://127.0.0.1:1/v3"};
 	static const char *const no[] = {"http://10.0.0.1:2379", "http://localhost.example:1",
 		"http://[fd00::1]:1", "http://128.0.0.1:1", "localhost:2379", "", "http://",
 		"http://mylocalhost:1", "http://[::ffff:10.0.0.1]:1"};
