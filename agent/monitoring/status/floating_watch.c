@@ -83,15 +83,15 @@ static void reading_on_record(const struct store_kv *kv, void *arg)
 	CLEANUP(json_freep) json *record = NULL;
 	const char *expected, *held;
 	char *rest, *address;
+	bool behind = false;
 
 	if (!m || !m->is_active)
 		return;
-	/* Most sites have no keepalived, and this runs after each change. */
-	if (!strstr(kv->value, "\"floating\"") ||
-		json_parse(kv->value, kv->value_len, &record, NULL) < 0) {
-		r->complete &= !text_starts(kv->value, "{\"behind\":true");
+	if (json_parse(kv->value, kv->value_len, &record, NULL) < 0)
 		return;
-	}
+	json_as_bool(json_get(record, "behind"), &behind);
+	if (behind)
+		r->complete = false;
 	expected = json_text(json_get(record, "floating"));
 	held = json_text(json_get(record, "floating_held"));
 	rest = xstrdup(expected ? expected : "");
