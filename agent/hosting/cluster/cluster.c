@@ -355,7 +355,7 @@ static bool cluster_is_private(const struct cluster *c)
 {
 	const char *address = cluster_host_address(c->host)->text;
 
-	return c->members.n <= 1 && local_etcd_is_loopback(address) &&
+	return c->members.n <= 1 && conf_host_is_loopback(address) &&
 	       !text_eq(address, c->config.rt->conf->member.address);
 }
 
@@ -366,7 +366,7 @@ int cluster_open(
 
 	if (configured)
 		address = configured;
-	if (!cluster_is_private(c) || local_etcd_is_loopback(address))
+	if (!cluster_is_private(c) || conf_host_is_loopback(address))
 		return 0;
 	if (strchr(address, '%'))
 		return err_set(err, -EADDRNOTAVAIL,

@@ -67,9 +67,9 @@ static const char *address_former(
 {
 	bool unknown = f->members->n == 0;
 
-	if (!unknown && !local_etcd_is_loopback(a->listed))
+	if (!unknown && !conf_host_is_loopback(a->listed))
 		return a->listed;
-	if (*a->last && !local_etcd_is_loopback(a->last))
+	if (*a->last && !conf_host_is_loopback(a->last))
 		return a->last;
 	/* etcd 3.6 may list the founder at its first address again, see core/etcd_version.h. */
 	if (address_is_shared(f))
@@ -88,7 +88,7 @@ void host_address_evidence(struct host_address *a, const struct host_address_fac
 
 	ret->shared = address_is_shared(f);
 	/* etcd can't listen where the first joiner has wanted it, so it is private again. */
-	if (f->failing && !ret->shared && first && local_etcd_is_loopback(first))
+	if (f->failing && !ret->shared && first && conf_host_is_loopback(first))
 		*a->last = '\0';
 	address_set(a->listed, listed);
 	address_set(a->former, entry || !f->members->n ? address_former(a, f, first) : "");
@@ -166,7 +166,7 @@ static void endpoint_add_voter(char **urls, size_t *n, const struct etcd_record_
 		return;
 	moved = local_etcd_url(peer, port);
 	/* right after the first join the list may still have the private address */
-	if (!local_etcd_is_loopback(host) || local_etcd_is_loopback(peer))
+	if (!conf_host_is_loopback(host) || conf_host_is_loopback(peer))
 		host_address_add_url(urls, n, m->client);
 	host_address_add_url(urls, n, moved);
 }
@@ -200,7 +200,7 @@ size_t host_address_endpoints(const struct host_address *a, const struct conf *c
 	for (const struct etcd_record_member *m = members->at; m < members->at + members->n; m++) {
 		if (m != entry && !m->learner &&
 			(!text_starts(m->peer, "https://127.") ||
-				local_etcd_is_loopback(a->serving)))
+				conf_host_is_loopback(a->serving)))
 			endpoint_add_voter(ret, &n, m);
 	}
 	/* the only voter is where it answers, also before the leader has corrected the list */

@@ -48,7 +48,6 @@ char *local_etcd_url_address(const char *url);
 char *local_etcd_listening_url(const char *peer, const char *client);
 /* True: the member listens at another address than `peer` has (core/voters.h). */
 bool local_etcd_is_misplaced(const char *peer, const char *client);
-bool local_etcd_is_loopback(const char *address);
 /* The address of the etcd of a collective that nobody has joined yet: only this server reaches it. */
 const char *local_etcd_private_address(const struct conf *conf);
 

@@ -49,19 +49,12 @@ bool local_etcd_is_misplaced(const char *peer, const char *client)
 	return !text_eq(listening, peer);
 }
 
-bool local_etcd_is_loopback(const char *address)
-{
-	CLEANUP(freep) char *url = local_etcd_url(address, 1);
-
-	return conf_url_is_loopback(url);
-}
-
 const char *local_etcd_private_address(const struct conf *conf)
 {
 	const char *address = conf->member.address;
 
 	/* several agents on one host have an address each */
-	return address && local_etcd_is_loopback(address) ? address : "127.0.0.1";
+	return address && conf_host_is_loopback(address) ? address : "127.0.0.1";
 }
 
 static int local_etcd_by_text(const void *a, const void *b)

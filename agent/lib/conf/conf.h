@@ -201,7 +201,9 @@ void conf_mdoc(FILE *out);
 
 /* True: it is a numeric IPv4 or IPv6 address. */
 bool conf_is_ip(const char *text);
-/* True: only this host can reach the URL (localhost, 127.0.0.0/8, ::1). False also if it is no URL. */
+/* True: only this host can reach the address or name (localhost, 127.0.0.0/8, ::1). */
+bool conf_host_is_loopback(const char *host);
+/* The same for the host of a URL. False also if it is no URL. */
 bool conf_url_is_loopback(const char *url);
 
 #endif

@@ -84,26 +84,37 @@ int check_url(const char *value, struct err *why)
 	return 0;
 }
 
-bool conf_url_is_loopback(const char *url)
+bool conf_host_is_loopback(const char *host)
 {
-	const char *rest = after_scheme(url);
-	CLEANUP(freep) char *host = NULL;
+	/* Enterprise Linux has the further names in /etc/hosts. */
+	static const char *const names[] = {"localhost", "localhost.", "localhost.localdomain",
+		"localhost4", "localhost4.localdomain4", "localhost6", "localhost6.localdomain6"};
+	const char *domain = strrchr(host, '.');
 	struct in6_addr six;
 	struct in_addr four;
-	size_t len;
-	int port;
 
-	if (!rest || text_host_port(rest, &host, &port) < 0)
-		return false;
-	if (inet_pton(AF_INET, host, &four) == 1)
+	/* Resolvers also take short forms, such as 127.1. */
+	if (inet_aton(host, &four))
 		return (ntohl(four.s_addr) >> 24) == IN_LOOPBACKNET || four.s_addr == INADDR_ANY;
 	if (inet_pton(AF_INET6, host, &six) == 1)
 		return IN6_IS_ADDR_LOOPBACK(&six) || IN6_IS_ADDR_UNSPECIFIED(&six) ||
 		       (IN6_IS_ADDR_V4MAPPED(&six) && six.s6_addr[12] == IN_LOOPBACKNET);
-	len = strlen(host);
-	return strcasecmp(host, "localhost") == 0 ||
-	       (len > strlen(".localhost") &&
-		       strcasecmp(host + len - strlen(".localhost"), ".localhost") == 0);
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		if (strcasecmp(host, names[i]) == 0)
+			return true;
+	}
+	return domain && domain > host && strcasecmp(domain, ".localhost") == 0;
+}
+
+bool conf_url_is_loopback(const char *url)
+{
+	const char *rest = after_scheme(url);
+	CLEANUP(freep) char *authority = rest ? xstrndup(rest, strcspn(rest, "/?#")) : NULL;
+	CLEANUP(freep) char *host = NULL;
+	int port;
+
+	return authority && text_host_port(authority, &host, &port) == 0 &&
+	       conf_host_is_loopback(host);
 }
 
 int check_prefix(const char *value, struct err *why)

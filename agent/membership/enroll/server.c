@@ -26,6 +26,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "conf/conf.h"
 #include "enroll/invitations.h"
 #include "enroll/redeem.h"
 #include "io/clock.h"
@@ -290,11 +291,6 @@ static const struct stream_ops enroll_conn_ops = {
 	.closed = enroll_conn_on_closed,
 };
 
-static bool is_loopback(const char *address)
-{
-	return text_starts(address, "127.") || text_eq(address, "::1");
-}
-
 static bool offers_live_key(struct enroll_conn *c)
 {
 	unsigned char key[INVITATION_KEY_LEN];
@@ -343,7 +339,7 @@ static bool enroll_server_make_room(struct enroll_server *s, const char *peer, c
 	struct enroll_conn *oldest;
 	unsigned count;
 
-	if (!is_loopback(peer)) {
+	if (!conf_host_is_loopback(peer)) {
 		oldest = oldest_stranger(s, peer, true, &count);
 		if (count >= STRANGERS_MAX)
 			enroll_conn_push_out(oldest);

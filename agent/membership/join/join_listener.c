@@ -162,7 +162,7 @@ static bool is_translated(const struct enroll_redeem *r)
 			return false;
 	}
 	return r->request->address_count < ENROLL_ADDRESSES_MAX && !strchr(r->peer, '%') &&
-	       !reach_is_loopback(r->peer);
+	       !conf_host_is_loopback(r->peer);
 }
 
 static void explain_translation(const struct enroll_redeem *r, struct err *ret)
@@ -613,7 +613,7 @@ static const char *join_listener_address(const struct join_listener *listener)
 
 	if (!own || listener->config.shared || !listener->config.rt->identity->bundle->own_etcd)
 		return NULL;
-	return reach_is_loopback(own) ? own : NULL;
+	return conf_host_is_loopback(own) ? own : NULL;
 }
 
 int join_listener_open(struct join_listener *listener, struct err *err)

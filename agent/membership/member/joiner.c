@@ -508,7 +508,7 @@ static const char *joiner_on_connected(int fd, void *arg)
 	j->target = net_peer_address(fd);
 	if (!conf_own_etcd(conf))
 		return NULL;
-	if (!conf->member.address && !reach_is_loopback(j->source) && !strchr(j->source, '%'))
+	if (!conf->member.address && !conf_host_is_loopback(j->source) && !strchr(j->source, '%'))
 		first = j->source;
 	for (size_t i = 0; i < (first ? 1 : j->addresses.n) && !j->doors[i]; i++)
 		j->doors[i] = reach_doors_new(j->config.rt->loop,

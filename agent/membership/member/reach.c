@@ -286,14 +286,6 @@ void reach_report_inviter(
 		port, conf->etcd.client_port, conf->etcd.peer_port, command);
 }
 
-bool reach_is_loopback(const char *host)
-{
-	CLEANUP(freep) char *place = reach_address(host, 1);
-	CLEANUP(freep) char *url = xasprintf("http://%s", place);
-
-	return conf_url_is_loopback(url);
-}
-
 char *reach_address(const char *host, int port)
 {
 	return xasprintf(strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);

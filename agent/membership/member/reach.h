@@ -57,7 +57,6 @@ void reach_report_inviter(
 /* The port in the SERVER of `collective join`. */
 int reach_inviter_port(const char *server);
 
-bool reach_is_loopback(const char *host);
 /* "10.0.0.1:13002" or "[fd00::1]:13002", new. */
 char *reach_address(const char *host, int port);
 /* Returns the argument of `collective join` for a member there. The caller frees it. */

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "conf/conf.h"
 #include "core/stopping.h"
 #include "etcd/client_private.h"
 #include "etcd/probe.h"
@@ -497,27 +498,17 @@ static void address_free(struct address *a)
 	free(a);
 }
 
-static bool health_is_loopback(const char *url)
-{
-	const char *host = strstr(url, "://");
-
-	host = host ? host + strlen("://") : url;
-	return text_starts(host, "127.") || text_starts(host, "localhost") ||
-	       text_starts(host, "[::1]") || text_starts(host, "0.0.0.0") ||
-	       text_starts(host, "[::]");
-}
-
 bool etcd_health_may_ask(const char *url, bool local)
 {
 	return (text_starts(url, "http://") || text_starts(url, "https://")) &&
 	       strlen(url) < URL_MAX && !strstr(url, "://169.254.") && !strstr(url, "://[fe80:") &&
-	       !strchr(url, '@') && (local || !health_is_loopback(url));
+	       !strchr(url, '@') && (local || !conf_url_is_loopback(url));
 }
 
 static bool has_local_endpoint(const struct etcd_health *h)
 {
 	for (size_t i = 0; i < h->n_endpoints; i++) {
-		if (health_is_loopback(h->addresses[i]->url))
+		if (conf_url_is_loopback(h->addresses[i]->url))
 			return true;
 	}
 	return false;

@@ -30,11 +30,6 @@ struct own_address {
 	bool failed;					       /* the last write has */
 };
 
-static bool is_loopback(const char *address)
-{
-	return text_starts(address, "127.") || text_eq(address, "::1");
-}
-
 /* ---- the file ---- */
 
 static void home_load(struct own_address *own, const struct runtime *rt)
@@ -129,7 +124,7 @@ static bool name_has(const struct addrinfo *named, const char *address)
 static const char *find_named(const struct address_list *list, const struct addrinfo *named)
 {
 	for (size_t i = 0; i < list->n; i++) {
-		if (name_has(named, list->at[i]) && !is_loopback(list->at[i]))
+		if (name_has(named, list->at[i]) && !conf_host_is_loopback(list->at[i]))
 			return list->at[i];
 	}
 	return NULL;
@@ -140,13 +135,13 @@ static bool server_has(
 	const struct address_survey *kernel, const struct address_list *list, const char *address)
 {
 	return address_survey_place(kernel, address) ||
-	       (text_eq(list->at[0], address) && !is_loopback(address));
+	       (text_eq(list->at[0], address) && !conf_host_is_loopback(address));
 }
 
 static const char *find_first(const struct address_list *list, bool loopback)
 {
 	for (size_t i = 0; i < list->n; i++) {
-		if (loopback || !is_loopback(list->at[i]))
+		if (loopback || !conf_host_is_loopback(list->at[i]))
 			return list->at[i];
 	}
 	return NULL;
@@ -183,7 +178,7 @@ static void own_address_decide(const struct own_address *own, const struct runti
 		f.home = e->former;
 	if (!e->private && *own->home)
 		f.home = own->home;
-	if (e->shared && f.configured && is_loopback(f.configured))
+	if (e->shared && f.configured && conf_host_is_loopback(f.configured))
 		f.configured = NULL;
 	f.has_configured = f.configured && !address_is_foreign(f.configured);
 	f.has_home = server_has(kernel, &list, f.home);
@@ -243,11 +238,11 @@ void own_address_update(const struct runtime *rt, const struct own_address_evide
 	if (evidence->private)
 		*own->choice.missing = '\0';
 	/* A loopback address comes from the configuration or from a private etcd, and never goes missing. */
-	if (*choice->home && !is_loopback(choice->home))
+	if (*choice->home && !conf_host_is_loopback(choice->home))
 		home_set(own, choice->home, kernel);
 	if (own->save_at && own->save_at <= clock_boot())
 		home_save(own, rt);
-	if (!choice->here || is_loopback(choice->address) || is_named(rt->conf) ||
+	if (!choice->here || conf_host_is_loopback(choice->address) || is_named(rt->conf) ||
 		text_eq(choice->address, own->announced))
 		return;
 	log_info("agent", "this server's address changed to %s (was %s): %s", choice->address,

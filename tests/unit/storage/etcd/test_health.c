@@ -279,6 +279,7 @@ START_TEST(only_addresses_that_may_be_etcds_are_asked)
 {
 	ck_assert(etcd_health_may_ask("https://10.0.0.11:2379", false));
 	ck_assert(etcd_health_may_ask("http://etcd1:2379", false));
+	ck_assert(etcd_health_may_ask("http://localhost2.example:2379", false));
 	ck_assert(!etcd_health_may_ask("http://127.0.0.1:2379", false));
 	ck_assert(!etcd_health_may_ask("http://localhost:2379", false));
 	ck_assert(etcd_health_may_ask("http://127.0.0.1:2379", true));
