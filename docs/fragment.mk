@@ -19,7 +19,7 @@ dist_reference_DATA = docs/reference/etcd.md docs/reference/findings.md docs/ref
 	docs/reference/builtin-etcd.md docs/reference/discovery.md
 internalsdir = $(docdir)/internals
 dist_internals_DATA = docs/internals/architecture.md docs/internals/source.md docs/internals/dependencies.md \
-	docs/internals/decisions.md docs/internals/faults.md docs/internals/failover-rules.md \
+	docs/internals/decisions.md docs/internals/failover-rules.md \
 	docs/internals/following-rules.md docs/internals/versions.md
 
 # The agent prints the tables in docs/reference/states.md and docs/reference/findings.md; tests/lint/docs.sh reports outdated ones.
