@@ -11,7 +11,7 @@
 
 static void profiles_on_poll(struct command *cmd, bool late UNUSED)
 {
-	if (check_refresh(cmd->env->check, cmd->asked) ||
+	if (check_refresh_profiles(cmd->env->check, cmd->asked) ||
 		loop_now(cmd->env->rt->loop) >= cmd->asked + LIMIT) {
 		command_waited(cmd);
 		command_later(cmd, cmd->go);

@@ -7,7 +7,6 @@ import shlex
 
 import pytest
 
-from harness.confluent.confluents import StandIns
 from harness.manual.pages import DOCS
 from harness.member.backup import change_key, collective, load
 from harness.member.users import ask, stored
@@ -91,11 +90,11 @@ def test_a_used_token_does_not_come_back(members, tmp_path):
     assert tokens == ["", "", "own", "", ""]
 
 
-@pytest.mark.needs("root")
-def test_a_diskless_node_comes_back_able_to_boot(new_site, tmp_path):
+def test_a_diskless_node_comes_back_able_to_boot(world, tmp_path):
     profile = tmp_path / "files/public/os/image"
     profile.mkdir(parents=True)
-    mgt1, = new_site(confluent=StandIns(), hardware={"files": str(tmp_path / "files")}).start(1).agents
+    world.options["hardware"] = {"files": str(tmp_path / "files")}
+    mgt1, = world.collective(1)
     mgt1.run("nodedefine d1-d2 deployment.pendingprofile=image deployment.apiarmed=continuous")
     backup = back_up(mgt1, "dump", tmp_path / "backup")
     mgt1.run("noderemove d1")

@@ -204,7 +204,8 @@ def check_following(site, node):
 
 @pytest.mark.takes(10)
 @pytest.mark.parametrize("release",
-                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0", released.LAST])
+                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0",
+                          released.LAST])
 def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd, release):
     site = new_site(etcd=each_etcd, confluent=followers(lambda server: run_release(server, release))).start(2)
     first, second = site.servers
