@@ -113,6 +113,9 @@ enum backup_form {
 /* Adds an attribute of the object; the name may be an alias. */
 void backup_value(struct backup *backup, const char *attribute, enum backup_form form,
 	const char *text, size_t len);
+/* The object was computed from what this database has of it. If that is no longer so when it is to be written, it is left
+ * alone, which is an error if it was to change. */
+void backup_pin(struct backup *backup, const struct db *db, bool changes);
 /* Notes a problem, of the present object if there is one. */
 void backup_problem(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Notes a problem that belongs to no node or group; takes the text. */

@@ -35,6 +35,8 @@ struct backup_object {
 	bool partial;  /* BACKUP_FILL: the database has the node, and it gets what it lacks */
 	bool selected; /* by backup_select() */
 	bool differs;  /* the plan has made a unit for it */
+	uint64_t pin;  /* see backup_pin(); 0: none */
+	bool pin_matters;
 	/* If it needs several units: */
 	bool begun;	   /* one was applied */
 	size_t done, next; /* values that are written, and that will be after the present unit */
@@ -64,6 +66,8 @@ void backup_override(struct backup_object *object, const char *name, const char 
 bool backup_is_empty_secret(const struct backup *backup, const char *key, const char *sealed);
 /* Returns how many new node numbers the restore needs. They must be greater than *ret_above. */
 size_t backup_numbers(const struct backup *backup, int64_t *ret_above);
+/* True: the database no longer has the object as it was at backup_pin(). */
+bool backup_is_stale(const struct db *db, const struct backup_object *object, bool node);
 /* True: a restore deletes this attribute of the existing object. */
 bool backup_deletes(const struct backup *backup, const struct backup_object *object, bool node,
 	const char *name);

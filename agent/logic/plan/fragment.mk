@@ -5,6 +5,7 @@ agent_libagent_a_SOURCES += \
 	%D%/backup_loss.c %D%/backup_loss.h \
 	%D%/carryover.c %D%/carryover.h \
 	%D%/comeback.c %D%/comeback.h \
+	%D%/lost_change.c %D%/lost_change.h \
 	%D%/move.c %D%/move.h \
 	%D%/plan.c %D%/plan.h \
 	%D%/plan_apikey.c %D%/plan_apikey.h \

@@ -221,6 +221,13 @@ static int plan_restore_work(
 		.node = !job->group};
 	int rc;
 
+	if (!r.object->begun && backup_is_stale(db, r.object, r.node)) {
+		if (!r.object->pin_matters)
+			return WORK_NOTHING;
+		return err_set(err, -ESTALE,
+			"%s %s was changed by a concurrent request: repeat the command",
+			r.node ? "node" : "group", r.object->name);
+	}
 	r.prefix = unit_key(unit, r.folder, r.object->name, "");
 	r.exists = plan_find_object(db, r.node, r.object->name, &r.number);
 	if (r.exists)

@@ -401,6 +401,9 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 			"'only' requires the mode \"merge\", and \"add\" takes no options");
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
+	r->reader.merges = !only && r->mode == BACKUP_MERGE;
+	r->reader.replaces = r->mode == BACKUP_REPLACE;
+	r->reader.kept = r->kept;
 	if (only)
 		r->copy_nodes = json_new_array();
 	r->reader.config = options.config;

@@ -8,6 +8,7 @@ agent_libagent_a_SOURCES += \
 	%D%/restore_accounts.c %D%/restore_accounts.h \
 	%D%/restore_entry.c %D%/restore_entry.h \
 	%D%/restore_keys.c %D%/restore_keys.h \
+	%D%/restore_lost.c %D%/restore_lost.h \
 	%D%/restore_report.c %D%/restore_report.h \
 	%D%/restore_snapshot.c %D%/restore_snapshot.h \
 	%D%/restore_summary.c %D%/restore_summary.h \

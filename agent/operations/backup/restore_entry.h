@@ -43,7 +43,10 @@ struct restore_reader {
 	bool keeps_users, keeps_usergroups; /* the configuration lacks that section */
 	bool exact;			    /* the backup has all accounts, even if it has none */
 	struct restore_summary *summary;    /* gets the roles of new accounts; may be NULL */
-	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
+	/* For a saved cache (backup/restore_lost.h): */
+	bool merges, replaces;	      /* the mode, unless nodes are selected */
+	struct restore_summary *kept; /* gets what yields to a later change */
+	size_t opened, unopened;      /* secrets that confluent's keys have decrypted, and not */
 };
 
 /* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.

@@ -11,6 +11,7 @@
 #include "backup/dump_entry.h"
 #include "backup/restore_accounts.h"
 #include "backup/restore_keys.h"
+#include "backup/restore_lost.h"
 #include "backup/snapshot_contents.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -53,6 +54,7 @@ struct restore_snapshot {
 	uint64_t reported; /* bytes */
 	struct snapshot_contents contents;
 	struct restore_keys *keys; /* of this collective; NULL: the client has sent some */
+	struct restore_lost *lost; /* NULL: the file is restored as it is */
 	size_t at;
 };
 
@@ -112,6 +114,26 @@ static void snapshot_on_account(const struct store_kv *kv, void *arg)
 		restore_accounts_uuid(s->accounts, kv->value);
 }
 
+/* Gives the reader the next node or group. False: it has all. */
+static bool snapshot_feed(struct restore_snapshot *s)
+{
+	const struct snapshot_contents *c = &s->contents;
+	const bool node = s->at >= c->n_groups;
+	CLEANUP(json_freep) json *entry = NULL;
+	size_t bytes = 0;
+
+	if (s->lost)
+		return restore_lost_feed(s->lost);
+	if (s->at == c->n)
+		return false;
+	if (node)
+		entry = dump_entry_node(c->db, c->objects[s->at].number, false, &bytes);
+	else
+		entry = dump_entry_group(c->db, c->objects[s->at].number, false, &bytes);
+	restore_entry_read(s->reader, node, c->objects[s->at++].name, entry, false);
+	return true;
+}
+
 static void snapshot_on_feed(void *arg)
 {
 	struct restore_snapshot *s = arg;
@@ -119,26 +141,22 @@ static void snapshot_on_feed(void *arg)
 	const struct command_env *env = s->cmd->env;
 	usec_t until = loop_now(env->rt->loop) + COMMAND_SLICE;
 
-	if (!env->parts->member) {
+	if (!env->parts->member || (s->lost && !command_db(s->cmd, NULL))) {
 		command_fail(s->cmd, COMMANDS_MEMBERSHIP_CHANGED);
 		return;
 	}
 	s->reader->bundle = env->rt->identity->bundle;
 	s->reader->db = command_db(s->cmd, NULL);
-	for (; s->at < c->n && loop_now(env->rt->loop) < until; s->at++) {
-		bool node = s->at >= c->n_groups;
-		size_t bytes = 0;
-		CLEANUP(json_freep)
-		json *entry = (node ? dump_entry_node : dump_entry_group)(
-			c->db, c->objects[s->at].number, false, &bytes);
-
-		restore_entry_read(s->reader, node, c->objects[s->at].name, entry, false);
+	while (snapshot_feed(s)) {
+		if (loop_now(env->rt->loop) >= until) {
+			loop_defer_schedule(s->feed);
+			return;
+		}
 	}
-	if (s->at < c->n) {
-		loop_defer_schedule(s->feed);
-		return;
-	}
-	other_keys_each(c->accounts, "", snapshot_on_account, s);
+	if (s->lost)
+		restore_lost_accounts(s->lost, snapshot_on_account, s);
+	else
+		other_keys_each(c->accounts, "", snapshot_on_account, s);
 	loop_timer_at(s->progress, USEC_NEVER);
 	s->done(s->cmd);
 }
@@ -195,6 +213,9 @@ static void snapshot_on_read(int rc, const char *why, void *arg)
 	}
 	snapshot_add_notes(s, r);
 	backup_take_verbatim(s->reader->backup);
+	if (s->contents.created && text_eq(s->contents.collective, r->file.own) &&
+		(s->reader->merges || s->reader->replaces) && s->cmd->env->parts->member)
+		s->lost = restore_lost_new(s->cmd->env, &s->contents, s->reader);
 	loop_defer_schedule(s->feed);
 }
 
@@ -285,6 +306,7 @@ void restore_snapshot_free(struct restore_snapshot *s)
 		atomic_store(&s->reading->file.stop, true);
 	if (s->worker)
 		worker_abandon(s->worker);
+	restore_lost_free(s->lost);
 	/* freeing a large database would keep the loop busy */
 	if (s->contents.db)
 		worker_submit(s->cmd->env->rt->disk, contents_free_run,

@@ -3,6 +3,8 @@
  * own reads the file, so that one on a slow server delays nothing else. Its nodes, groups and users are then given to
  * the reader in slices, as the entries of a dump would be. The client gets {"progress":{"bytes":N}} meanwhile.
  *
+ * Of a cache that a member of this collective has saved, only the lost changes are merged (backup/restore_lost.h).
+ *
  * Secrets and users are decrypted with the reader's keys. If it has none, the present and the former keys of this
  * collective are used (cluster/snapshot_keys.h). A missing key is one error, not a problem of each secret.
  */

@@ -220,19 +220,24 @@ static int cache_on_key(const struct store_kv *kv, void *arg)
 	int rc = source_advance(l->source, kv->key_len + kv->value_len, NULL);
 
 	copy.key = key;
+	fork_facts_add(&l->c->fork, kv);
+	if (kv->create_revision != kv->mod_revision && db_is_ours(kv->key, kv->key_len))
+		(void)db_put(l->c->created, kv->key, kv->key_len, kv->value, kv->value_len,
+			kv->create_revision, NULL);
 	return rc < 0 || strlen(key) != kv->key_len ? rc : loading_take(l->c, &copy, false, NULL);
 }
 
 /* A cache that a member has saved (copy/saved_cache.h) has one collective, and a checksum of its own. */
 static int contents_read_cache(struct loading *l, struct err *err)
 {
-	struct store_mark mark;
-	int rc = store_load_saved(l->source->fd, cache_on_key, l, &mark, err);
+	int rc;
 
+	l->c->created = db_new(random_u64());
+	rc = store_load_saved(l->source->fd, cache_on_key, l, &l->c->mark, err);
 	if (rc < 0)
 		return rc;
 	snprintf(l->c->collective, sizeof(l->c->collective), "%.*s", BUNDLE_ID_MAX,
-		mark.collective_id);
+		l->c->mark.collective_id);
 	l->c->has_checksum = true;
 	contents_index(l->c);
 	return 0;
@@ -270,6 +275,7 @@ int snapshot_contents_read(
 void snapshot_contents_done(struct snapshot_contents *c)
 {
 	db_free(c->db);
+	db_free(c->created);
 	other_keys_free(c->accounts);
 	free(c->objects);
 	*c = (struct snapshot_contents){.n = 0};

@@ -7,6 +7,7 @@
 
 #include <stdatomic.h>
 
+#include "record/fork_record.h"
 #include "trust/bundle.h"
 #include "trust/seal.h"
 
@@ -42,6 +43,11 @@ struct snapshot_contents {
 	/* The collective keys that its secrets and users are encrypted with. */
 	char key_ids[SNAPSHOT_KEY_IDS_MAX][SEAL_KEY_ID_LEN + 1];
 	size_t n_key_ids;
+	/* Only for a cache that a member has saved; otherwise `created` is NULL. */
+	struct db
+		*created; /* the keys that were written more than once, with their first revision */
+	struct store_mark mark;
+	struct fork_facts fork;
 };
 
 /* The error is a sentence about "it". Call snapshot_contents_done() in any case. */

@@ -115,7 +115,6 @@ char *saved_cache_advice(const char *path)
 	return xasprintf(
 		"this server's cache from before etcd was replaced may have changes that the "
 		"database lacks. To recover them: collective restore --merge %s (--replace repeats "
-		"deletions, too). That overwrites later changes, so save them first with "
-		"collective dump. Remove the file when it is not needed",
+		"deletions, too). Later changes stay. Remove the file when it is not needed",
 		path);
 }

@@ -47,9 +47,10 @@ def armed_and_installed(member, save):
 
 
 def save_snapshot(member):
-    os.makedirs(member.etcd_path("snapshots"), exist_ok=True)
-    answer = member.collective("etcdctl", "snapshot", "save", member.etcd_path("snapshots", SNAPSHOT))
+    answer = member.collective("snapshot")
     assert answer.rc == 0, answer
+    (made,) = glob.glob(member.etcd_path("snapshots", "*-manual"))
+    os.rename(made, member.etcd_path("snapshots", SNAPSHOT))
 
 
 def lose_etcd(site, members):
@@ -207,3 +208,68 @@ def test_an_external_etcd_that_was_restored_is_corrected_when_it_is_adopted(worl
     assert_nobody_was_active_before(world, members)
     assert_present_state(world, mgt2, key)
     assert not state(mgt2, "n2")
+
+
+def notes(member):
+    lines = member.run("nodeattrib everything info.note location.u").splitlines()
+    return [line.replace("info.note: ", "").replace("location.", "") for line in lines if line.split(":")[-1].strip()]
+
+
+def roles(member):
+    names = [item["item"]["href"] for item in member.request("retrieve", "/users/")]
+    return {name: next(item["role"]["value"] for item in member.request("retrieve", f"/users/{name}") if "role" in item)
+            for name in names}
+
+
+@pytest.mark.takes(30)
+@pytest.mark.essential
+def test_a_saved_cache_brings_back_what_was_lost_and_keeps_later_work(new_site):
+    site = new_site(confluent=None)
+    members = mgt1, mgt2 = site.grown(2)
+    mgt1.run("nodedefine n1-n8 info.note=old location.u=1")
+    for user in ("ann", "bob", "eve"):
+        mgt1.request("create", "/users/", {"name": user, "role": "Monitor"})
+    save_snapshot(mgt1)
+    mgt1.run("nodeattrib n1-n4 info.note=lost secret.hardwaremanagementpassword=geheim")
+    mgt1.run("nodeattrib n5 -c location.u")
+    mgt1.run("noderemove n7,n8")
+    mgt1.run("nodegroupdefine rack location.u=9")
+    mgt1.run(f"nodedefine new1-new2 groups=rack info.note=lost {ARM}")
+    for user in ("ann", "bob", "eve"):
+        mgt1.request("update", f"/users/{user}", {"role": "Operator"})
+    lose_etcd(site, members)
+    for member in members:
+        member.power_on()
+    assert mgt1.collective("rescue", "--yes", "--snapshot", SNAPSHOT).rc == 0
+    site.settled(members)
+    mgt1.run("nodeattrib n1,n8 location.u=2")
+    mgt1.run("nodeattrib n2 info.note=later")
+    mgt1.run("nodeattrib n3 -c info.note")
+    mgt1.run("noderemove n4,n6")
+    mgt1.run("nodedefine other info.note=later")
+    number = site.stored("other", "id.index")
+    mgt1.request("update", "/users/bob", {"role": "Administrator"})
+    mgt1.request("delete", "/users/eve")
+
+    answer = mgt1.collective("restore", "--merge", saved_cache(mgt1))
+    assert answer.rc == 0, answer
+    assert re.findall("Not restored for (.*) since etcd was replaced", answer.err) == [
+        "user bob: all (changed", "user eve: all (removed", "n[2:3]: info.note (changed", "n4: all (removed"], answer
+    assert notes(mgt1) == [
+        "n1: lost", "n1: u: 2", "n2: later", "n2: u: 1", "n3: u: 1", "n5: old", "n7: old", "n7: u: 1", "n8: old",
+        "n8: u: 2", "new1: lost", "new1: u: 9", "new2: lost", "new2: u: 9", "other: later"]
+    assert roles(mgt1) == {"ann": "Operator", "bob": "Administrator"}
+    assert mgt1.ask("secret", node="n2", attribute="secret.hardwaremanagementpassword")["value"] == "geheim"
+    assert not state(mgt1, "new1") and site.stored("other", "id.index") == number
+
+    # The other member's file revives nothing that was removed after it had come back.
+    mgt2.run("noderemove new2")
+    mgt2.run("nodeattrib n1 -c secret.hardwaremanagementpassword")
+    before = notes(mgt2)
+    answer = mgt2.collective("restore", "--replace", saved_cache(mgt2))
+    assert answer.rc == 0 and "new2" in answer.err and "n1: secret.hardwaremanagementpassword (" in answer.err, answer
+    assert notes(mgt2) == [line for line in before if not line.startswith("n7")]
+    assert not site.stored("n1", "secret.hardwaremanagementpassword")
+
+    assert mgt2.collective("restore", "--only", "n4", saved_cache(mgt2)).rc == 0
+    assert "n4: lost" in notes(mgt2)

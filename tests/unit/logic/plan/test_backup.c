@@ -524,6 +524,37 @@ START_TEST(objects_made_meanwhile_are_not_overwritten)
 }
 END_TEST
 
+/* The bits of _i: the node is to change, somebody changes it meanwhile, and only its deployment state. */
+START_TEST(a_pinned_node_keeps_what_is_changed_meanwhile)
+{
+	const bool changes = _i & 1, meanwhile = _i & 2, is_state = _i & 4;
+	const char *other = is_state ? "nodes/n1/deployment.state" : "nodes/n1/location.u";
+	WORLD(w, m);
+	struct backup *backup = backup_new(BACKUP_MERGE);
+	CLEANUP(plan_freep) struct plan *plan = NULL;
+	struct plan_outcome outcome;
+
+	make_nodes(&w, &m, "n1", NULL);
+	ck_assert(backup_node(backup, "n1"));
+	if (changes)
+		backup_value(backup, "info.note", BACKUP_VALUE, "lost", 4);
+	backup_pin(backup, m.db, changes);
+	plan = plan_of(backup, m.db);
+	if (meanwhile)
+		world_put(&w, other, "7");
+	world_run(&w, &m, plan);
+	plan_outcome(plan, &outcome);
+	assert_key(&w, other, meanwhile ? "7" : NULL);
+	if (changes && meanwhile && !is_state) {
+		ck_assert_str_eq(outcome.why,
+			"node n1 was changed by a concurrent request: repeat the command");
+	} else {
+		ck_assert_ptr_null(outcome.why);
+		assert_key(&w, "nodes/n1/info.note", changes ? "lost" : NULL);
+	}
+}
+END_TEST
+
 START_TEST(an_abandoned_restore_frees_its_memory)
 {
 	CLEANUP(db_freep) struct db *db = db_new(1);
@@ -593,6 +624,7 @@ static Suite *backup_suite(void)
 	tcase_add_test(tc, a_large_node_that_is_deleted_meanwhile_is_reported);
 	tcase_add_test(tc, changes_during_a_restore_are_found);
 	tcase_add_test(tc, objects_made_meanwhile_are_not_overwritten);
+	tcase_add_loop_test(tc, a_pinned_node_keeps_what_is_changed_meanwhile, 0, 8);
 	tcase_add_test(tc, an_abandoned_restore_frees_its_memory);
 	tcase_add_test(tc, only_keys_that_differ_are_written);
 	tcase_add_test(tc, only_changed_objects_are_counted);

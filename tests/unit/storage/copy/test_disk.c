@@ -287,7 +287,7 @@ START_TEST(a_copy_is_saved_unless_etcd_has_its_last_change)
 		return;
 	}
 	ck_assert(strstr(said.complaint, "collective restore --merge") &&
-		  strstr(said.complaint, path) && strstr(said.complaint, "overwrites later"));
+		  strstr(said.complaint, path) && strstr(said.complaint, "Later changes stay"));
 	outdated = false;
 	restart();
 	list_two_nodes(40);
