@@ -11,10 +11,13 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/backup/restore_files.h"
 #include "cli/frame/commands.h"
 
 #define SMALL_MAX	((size_t)16 << 20)
-#define ATTRIBUTE_DEPTH 3 /* in main.json */
+#define ATTRIBUTE_DEPTH 3	    /* in main.json */
+#define SEALED		"sealed:1:" /* and the id of the key, as in trust/seal.h */
+#define KEY_IDS		"key_ids"
 
 /* ---- printing ---- */
 
@@ -80,6 +83,8 @@ struct dump_files {
 	struct entries nodes, groups;
 	json *users, *usergroups;
 	json *globals;	 /* NULL: none */
+	json *key_ids;	 /* of the collective keys that the secrets are sealed with */
+	bool unsealed;	 /* a secret has another form, as when it is redacted */
 	bool config;	 /* only DUMP_CONFIG is written */
 	bool incomplete; /* a node could not be printed */
 };
@@ -106,6 +111,7 @@ struct dump_files *dump_files_new(bool config)
 	struct dump_files *f = xcalloc(1, sizeof(*f));
 
 	f->config = config;
+	f->key_ids = json_new_array();
 	f->users = json_new_object();
 	f->usergroups = json_new_object();
 	return f;
@@ -120,6 +126,7 @@ void dump_files_free(struct dump_files *f)
 	json_wipe(f->users);
 	json_free(f->usergroups);
 	json_free(f->globals);
+	json_free(f->key_ids);
 	free(f);
 }
 
@@ -134,10 +141,38 @@ static struct entry *dump_files_add(struct entries *entries, const char *name)
 	return e;
 }
 
+static bool list_has(const json *list, const char *text)
+{
+	const json *it;
+
+	json_foreach (it, list) {
+		if (text_eq(json_text(it), text))
+			return true;
+	}
+	return false;
+}
+
+static void dump_files_note_secrets(struct dump_files *f, const json *entry)
+{
+	const json *attribute;
+
+	json_foreach (attribute, entry) {
+		const char *secret = json_text(json_get(attribute, "cryptvalue"));
+		const char *rest = secret ? text_after(secret, SEALED) : NULL;
+		CLEANUP(freep) char *id = rest ? xstrndup(rest, strcspn(rest, ":")) : NULL;
+
+		if (id && !list_has(f->key_ids, id))
+			json_add_str(f->key_ids, id);
+		else if (secret && !id)
+			f->unsealed = true;
+	}
+}
+
 void dump_files_group(struct dump_files *f, const char *name, const json *entry)
 {
 	struct entry *e = dump_files_add(&f->groups, name);
 
+	dump_files_note_secrets(f, entry);
 	e->group = json_is_object(entry) ? json_clone(entry) : NULL;
 }
 
@@ -149,6 +184,7 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 
 	if (!json_is_object(entry))
 		return;
+	dump_files_note_secrets(f, entry);
 	e->groups = xcalloc(json_count(list) + 1, sizeof(char *));
 	json_foreach (it, list) {
 		if (json_text(it))
@@ -251,6 +287,21 @@ static void dump_files_add_members(struct dump_files *f)
 
 /* ---- the files ---- */
 
+const char *const dump_files_names[DUMP_FILES] = {
+	DUMP_MAIN, DUMP_CONFIG, DUMP_PARTIAL, DUMP_KEYS, DUMP_GLOBALS, DUMP_COLLECTIVE};
+
+char *dump_files_yaml_path(const char *path)
+{
+	return xasprintf("%.*syaml", (int)(strlen(path) - strlen("json")), path);
+}
+
+static const char *dump_files_name(const struct dump_files *f)
+{
+	if (f->config)
+		return DUMP_CONFIG;
+	return f->partial ? DUMP_PARTIAL : DUMP_MAIN;
+}
+
 static int print_objects(
 	struct buf *b, const char *title, const struct entries *entries, bool compact)
 {
@@ -306,17 +357,87 @@ static int write_small(const char *folder, const char *name, const json *value, 
 	return file_replace(path, b.data, b.len, 0600, err);
 }
 
+/* The ids are in clear, so that a later dump can tell without the password whether these keys open it. */
+static int write_keys(
+	const struct dump_files *f, const char *folder, const json *keys, struct err *err)
+{
+	CLEANUP(json_wipep) json *file = json_clone(keys);
+	const json *id;
+
+	if (json_at(keys, "collective")) {
+		json *ids = json_clone(f->key_ids);
+
+		json_foreach (id, json_at(keys, KEY_IDS)) {
+			if (json_text(id) && !list_has(ids, json_text(id)))
+				json_add(ids, json_clone(id));
+		}
+		json_remove(file, KEY_IDS);
+		json_set(file, KEY_IDS, ids);
+	}
+	return write_small(folder, DUMP_KEYS, file, err);
+}
+
+/* A dump without keys leaves those of the earlier one in place. If they did not open it, the folder would look complete, and
+ * its secrets would be lost with the collective. */
+static int check_kept_keys(const struct dump_files *f, const char *folder, struct err *err)
+{
+	CLEANUP(freep) char *path = file_join(folder, DUMP_KEYS);
+	CLEANUP(restore_files_done) struct restore_files kept = {0};
+	const json *id;
+
+	if (file_is_missing(path))
+		return 0;
+	if (f->unsealed)
+		return err_set(err, -EEXIST,
+			"%s has the keys of a backup, which a dump without secrets must not "
+			"replace: choose another folder; nothing was written",
+			path);
+	(void)!restore_files_read_keys(&kept, path, NULL);
+	json_foreach (id, f->key_ids) {
+		if (!list_has(json_at(kept.keys, KEY_IDS), json_text(id)))
+			return err_set(err, -ENOKEY,
+				"%s is not known to open secrets under the collective key %s: "
+				"dump once with --password-file or --unprotected, or move that "
+				"file away; nothing was written",
+				path, json_text(id));
+	}
+	return 0;
+}
+
+/* A restore refuses a folder in which it would have to choose between two files. */
+static int check_no_rival(const struct dump_files *f, const char *folder, struct err *err)
+{
+	const size_t n = f->config ? DUMP_DATABASES : DUMP_FILES;
+
+	for (size_t i = 0; i < n; i++) {
+		CLEANUP(freep) char *path = file_join(folder, dump_files_names[i]);
+		CLEANUP(freep) char *yaml = dump_files_yaml_path(path);
+		const char *rival = file_exists(yaml) ? yaml : NULL;
+
+		if (i < DUMP_DATABASES && !text_eq(dump_files_names[i], dump_files_name(f)) &&
+			file_exists(path))
+			rival = path;
+		if (rival)
+			return err_set(err, -EEXIST,
+				"%s is from another kind of dump, which can't share a folder with "
+				"this one: move it away, or choose another folder",
+				rival);
+	}
+	return 0;
+}
+
 /* main.json is the largest file and the most likely to fail, so it is written first; it is renamed last. */
 static int dump_files_write_all(const struct dump_files *f, const struct buf *main_text,
 	const char *folder, const json *members, const json *keys, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(folder, f->partial ? DUMP_PARTIAL : DUMP_MAIN);
+	CLEANUP(freep) char *path = file_join(folder, dump_files_name(f));
 	CLEANUP(freep) char *aside = xasprintf("%s.part", path);
 	int rc = file_replace(aside, main_text->data, main_text->len, 0600, err);
 
 	if (rc < 0)
 		return rc;
-	rc = write_small(folder, DUMP_KEYS, keys, err);
+	if (keys)
+		rc = write_keys(f, folder, keys, err);
 	if (rc == 0)
 		rc = write_small(folder, DUMP_GLOBALS, f->globals, err);
 	if (rc == 0)
@@ -334,7 +455,7 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 	const json *keys, struct err *err)
 {
 	CLEANUP(buf_done) struct buf main_text = BUF_INIT(DUMP_MAIN_MAX);
-	CLEANUP(freep) char *path = file_join(folder, f->config ? DUMP_CONFIG : DUMP_MAIN);
+	CLEANUP(freep) char *path = file_join(folder, dump_files_name(f));
 	int rc;
 
 	dump_files_merge(&f->nodes);
@@ -345,6 +466,10 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 	if (rc < 0)
 		return err_errno(err, rc, "cannot write %s", path);
 	rc = file_make_folder(folder, 0700, err);
+	if (rc == 0)
+		rc = check_no_rival(f, folder, err);
+	if (rc == 0 && !keys && !f->config)
+		rc = check_kept_keys(f, folder, err);
 	if (rc < 0)
 		return rc;
 	if (f->config)

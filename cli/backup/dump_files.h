@@ -1,6 +1,6 @@
 /*
  * struct dump_files: writes the files of a backup. main.json has the nodes, groups and users; keys.json the keys of the
- * secrets, as the agent has sent them; collective.json the members, for information; globals.json the UUID of the site,
+ * secrets, and their ids; collective.json the members, for information; globals.json the UUID of the site,
  * if it has one. Members of JSON objects are
  * sorted and indented by four blanks, as in backups of confluentdbutil.
  *
@@ -34,6 +34,13 @@
 /* The largest main.json that is written or read: twice what etcd can hold. */
 #define DUMP_MAIN_MAX ((size_t)MIN(SIZE_MAX / 4, UINT64_C(16) << 30))
 
+/* All files of dumps. The first DUMP_DATABASES have nodes and groups, and a folder has only one of these. */
+#define DUMP_FILES     6
+#define DUMP_DATABASES 3
+extern const char *const dump_files_names[DUMP_FILES];
+/* Returns the path that confluentdbutil gives such a file in YAML. The caller frees it. */
+char *dump_files_yaml_path(const char *path);
+
 struct dump_files;
 
 /* config: DUMP_CONFIG is written in place of a backup; the caller reduces the entries. */
@@ -52,8 +59,9 @@ json *dump_files_globals(struct dump_files *f);
 
 /* Call it when everything was added. */
 void dump_files_count(struct dump_files *f, size_t *ret_nodes, size_t *ret_groups);
-/* members: the content of collective.json. keys: the content of keys.json. NULL: there is none, and that file
- * of an earlier backup is deleted. Creates the folder if it does not exist. */
+/* members: the content of collective.json; NULL: that file of an earlier backup is deleted. keys: the content of keys.json;
+ * NULL: that of an earlier backup stays. Creates the folder if it does not exist. Writes nothing if the keys that stay do not
+ * open the secrets, or if the folder has another kind of dump. */
 int dump_files_write(struct dump_files *f, const char *folder, const json *members,
 	const json *keys, struct err *err) MUST_CHECK;
 

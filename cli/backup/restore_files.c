@@ -193,8 +193,7 @@ static int check_regular(const char *path, struct err *err)
 static char *restore_files_path(const char *folder, const char *name)
 {
 	CLEANUP(freep) char *path = file_join(folder, name);
-	CLEANUP(freep)
-	char *yaml = xasprintf("%.*syaml", (int)(strlen(path) - strlen("json")), path);
+	CLEANUP(freep) char *yaml = dump_files_yaml_path(path);
 
 	return !file_exists(path) && file_exists(yaml) ? TAKE(yaml) : TAKE(path);
 }
@@ -262,6 +261,32 @@ static bool has_file(const char *folder, const char *name)
 	return file_exists(path);
 }
 
+/* The time of a file does not tell which of two is meant, because a copy or a checkout changes it. */
+static int check_unambiguous(const char *folder, struct err *err)
+{
+	CLEANUP(freep) char *found = NULL;
+
+	for (size_t i = 0; i < DUMP_FILES; i++) {
+		CLEANUP(freep) char *yaml = dump_files_yaml_path(dump_files_names[i]);
+		const char *const forms[] = {dump_files_names[i], yaml};
+
+		if (i >= DUMP_DATABASES)
+			free(TAKE(found));
+		for (size_t j = 0; j < ARRAY_SIZE(forms); j++) {
+			CLEANUP(freep) char *path = file_join(folder, forms[j]);
+
+			if (!file_exists(path))
+				continue;
+			if (found)
+				return err_set(err, -EINVAL,
+					"%s has both %s and %s: move one of them away", folder,
+					found, forms[j]);
+			found = xstrdup(forms[j]);
+		}
+	}
+	return 0;
+}
+
 /* Without keys the members tell: only `collective dump` writes their ports. */
 static bool is_of_confluent(const struct restore_files *f)
 {
@@ -302,10 +327,9 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 		ret->partial = true;
 		name = DUMP_PARTIAL;
 	}
-	if (config && has_file(folder, DUMP_MAIN))
-		return err_set(err, -EINVAL,
-			"%s has both " DUMP_MAIN " and " DUMP_CONFIG ": move one of them away",
-			folder);
+	rc = check_unambiguous(folder, err);
+	if (rc < 0)
+		return rc;
 	if (config)
 		rc = restore_files_read_config(ret, folder, err);
 	else

@@ -2,6 +2,7 @@
  * struct restore_files: reads the files of a backup, written by `collective dump` (cli/backup/dump_files.h) or by
  * confluentdbutil. It checks only the form of the files, and whether "nodes" of groups and "groups" of nodes agree;
  * the agent checks the rest. A backup of confluentdbutil may be in YAML, and is repaired (cli/backup/restore_repair.h).
+ * A folder that has a file in both forms, or two kinds of dump, is refused.
  */
 #ifndef CLI_RESTORE_FILES_H
 #define CLI_RESTORE_FILES_H

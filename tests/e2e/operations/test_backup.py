@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import stat
 import time
 
@@ -220,13 +221,56 @@ def test_redacted_and_without_keys(source, target, folder, tmp_path):
     assert collective(source, "secret", "get", "n1", "secret.ipmikg").out == "grouped\n"
 
 
+def contents(folder):
+    return {path.name: path.read_bytes() for path in pathlib.Path(folder).iterdir()}
+
+
+def test_a_nightly_dump_without_keys_keeps_those_that_open_it(source, target, folder, password_file):
+    def is_restorable_elsewhere(password):
+        source.run(f"nodeattrib n1 bmcpass={password}")
+        collective(source, "dump", folder, "--skipkeys", "--force")
+        collective(target, "restore", folder, "--replace", "-p", password_file)
+        return collective(target, "secret", "get", "n1", "bmcpass").out == password + "\n"
+
+    def is_refused(member):
+        before = contents(folder)
+        got = collective(member, "dump", folder, "--skipkeys", "--force", rc=1)
+        return "keys.json is not known to open" in got.err and contents(folder) == before
+
+    collective(source, "dump", folder, "-p", password_file)
+    assert is_restorable_elsewhere("monday") and is_refused(target)
+    collective(source, "rekey")
+    wait_until(lambda: source.ask("rekey", query=True)["stage"] == "idle", "the change of the key to be over")
+    assert is_refused(source)
+    collective(source, "dump", folder, "-p", password_file, "--force")
+    assert is_restorable_elsewhere("tuesday")
+    # as confluentdbutil has left it
+    pathlib.Path(folder, "keys.json").write_text('{"cryptkey": "*unencrypted:AAAA"}', encoding="ascii")
+    assert is_refused(source)
+
+
+def test_json_and_yaml_are_not_mistaken_for_each_other(source, folder):
+    collective(source, "dump", folder, "--unprotected")
+    source.run("nodedefine newer")
+    pathlib.Path(folder, "main.yaml").write_text("nodes:\n  newer: {}\n", encoding="ascii")
+    assert "has both main.json and main.yaml" in collective(source, "restore", folder, "--replace", rc=1).err
+    assert "newer" in source.run("nodelist")
+    os.remove(os.path.join(folder, "main.json"))
+    before = contents(folder)
+    got = collective(source, "dump", folder, "--unprotected", "--force", rc=1)
+    assert "main.yaml is from another kind of dump" in got.err and contents(folder) == before
+
+
 def test_a_backup_is_not_overwritten_by_mistake(source, folder):
     collective(source, "dump", folder, "--unprotected")
     got = collective(source, "dump", folder, "--redact", rc=1)
     assert "keys.json already exists" in got.err or "main.json already exists" in got.err
+    before = contents(folder)
+    assert "has the keys of a backup" in collective(source, "dump", folder, "--redact", "--force", rc=1).err
+    assert contents(folder) == before
+    os.remove(os.path.join(folder, "keys.json"))
     got = collective(source, "dump", folder, "--redact", "--force", "--json")
     assert json.loads(got.out)["nodes"] == 3
-    assert not os.path.exists(os.path.join(folder, "keys.json"))
     got = collective(source, "dump", folder + "2", rc=1)
     assert "choose how to store the secrets" in got.err
     got = collective(source, "dump", folder + "2", "--redact", "--unprotected", rc=1)

@@ -492,6 +492,44 @@ static const struct {
 	{"", "expected an object"},
 };
 
+static const struct {
+	const char *one, *other;
+	bool refused;
+} two_files[] = {
+	{"main.json", "main.yaml", true},
+	{"keys.json", "keys.yaml", true},
+	{"globals.json", "globals.yaml", true},
+	{"collective.json", "collective.yaml", true},
+	{"main.json", "collective-config.json", true},
+	{"main.yaml", "some-nodes.json", true},
+	{"collective-config.json", "collective-config.yaml", true},
+	{"collective-config.json", "some-nodes.json", true},
+	{"main.json", "keys.yaml", false},
+	{"main.yaml", "globals.json", false},
+};
+
+START_TEST(a_restore_does_not_choose_between_two_files)
+{
+	const char *const names[] = {two_files[_i].one, two_files[_i].other};
+	CLEANUP(freep) char *both = xasprintf("has both %s and %s:", names[0], names[1]);
+	CLEANUP(restore_files_done) struct restore_files backup = {0};
+	char *folder = test_folder_new();
+	struct err err = {""};
+	int rc;
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		static const char text[] = "{\"nodes\": {}}";
+		CLEANUP(freep) char *path = file_join(folder, names[i]);
+
+		ck_assert_int_eq(file_replace_unsynced(path, text, strlen(text), 0600, NULL), 0);
+	}
+	rc = restore_files_read(&backup, folder, &err);
+	test_folder_remove(folder);
+	ck_assert_int_eq(rc, two_files[_i].refused ? -EINVAL : 0);
+	ck_assert_msg(rc == 0 || strstr(err.text, both), "%s", err.text);
+}
+END_TEST
+
 START_TEST(yaml_that_cannot_be_read_is_refused)
 {
 	char *folder = test_folder_new();
@@ -561,6 +599,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		assign, a_file_of_assignments_is_read_as_a_shell_would, 0, ARRAY_SIZE(files));
 	tcase_add_loop_test(texts, answers_of_members_are_merged, 0, ARRAY_SIZE(merges));
+	tcase_add_loop_test(
+		texts, a_restore_does_not_choose_between_two_files, 0, ARRAY_SIZE(two_files));
 	tcase_add_loop_test(texts, yaml_that_cannot_be_read_is_refused, 0, ARRAY_SIZE(bad_yaml));
 	tcase_add_loop_test(texts, corrections_are_applied_but_no_message_is_overwritten, 0,
 		ARRAY_SIZE(consoles));
