@@ -29,6 +29,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/writes.h"
 #include "bridge/enabled.h"
 #include "channel/subject.h"
 #include "check/check.h"
@@ -64,6 +65,7 @@
 #include "log/logsink.h"
 #include "log/notify.h"
 #include "member/founder.h"
+#include "member/last_known.h"
 #include "member/member.h"
 #include "member/member_channel.h"
 #include "member/renewal.h"
@@ -112,6 +114,7 @@ struct agent {
 	/* The parts of a member. All are NULL while the server is standalone. */
 	struct member_parts parts;
 	struct snapshot_keys *snapshot_keys;
+	struct worker_job *bundle_write; /* of agent_end_alone() */
 	struct proxies *proxies;
 	struct wing *wing; /* owns the hardware, the barrier and the guard of `parts` */
 	pid_t bridge_pid;  /* 0: no bridge is connected */
@@ -364,6 +367,63 @@ static bool agent_is_idle(struct agent *agent)
 	return agent->revision == before && now - agent->busy_at > IDLE_AFTER;
 }
 
+static void agent_count_member(const struct roster_member *member UNUSED, void *arg)
+{
+	unsigned *n = arg;
+
+	++*n;
+}
+
+static void agent_on_bundle_saved(int rc, const char *why, void *arg)
+{
+	struct agent *agent = arg;
+
+	agent->bundle_write = NULL;
+	if (rc < 0)
+		log_warning("collective", "cannot save the bundle: %s", why);
+}
+
+/* If the bundle can't be saved, the next start finds the other members again. */
+static void agent_end_alone(struct agent *agent)
+{
+	struct identity *id = agent->rt.identity;
+	struct writes *writes;
+	struct err err = {""};
+	int rc;
+
+	log_info("collective", "the bundle is from before other servers joined: updating it");
+	id->bundle->alone = false;
+	rc = identity_bundle_save(id, agent->rt.conf->paths.config_dir, &writes, &err);
+	if (rc < 0)
+		writes = writes_failed(rc, err.text);
+	agent->bundle_write = worker_write(agent->rt.worker, writes, agent_on_bundle_saved, agent);
+	if (join_listener_open(agent->parts.join_listener, &err) < 0)
+		log_warning("enroll", "%s", err.text);
+}
+
+/* A bundle from an image may say `alone` although servers have joined since. If etcd's data are newer than the image, they list
+ * those. Otherwise only a call with a certificate of this collective shows it. */
+static void agent_check_alone(struct agent *agent)
+{
+	CLEANUP(freep) char *caller = NULL;
+	unsigned members = 0;
+
+	if (!agent->commands || !agent->parts.join_listener || !agent->rt.identity->bundle->alone ||
+		commands_busy(agent->commands) || peering_writes_bundle(agent->peering))
+		return;
+	last_known_members(agent->parts.member, agent->rt.identity->bundle, NULL,
+		agent_count_member, &members);
+	if (members > 1) {
+		agent_end_alone(agent);
+		return;
+	}
+	caller = agent->parts.peers ? peers_unknown_member(agent->parts.peers) : NULL;
+	if (caller && !database_is_outdated(agent->database)) {
+		database_set_outdated(agent->database);
+		status_report(agent->status, FINDING_OLD_IMAGE, caller);
+	}
+}
+
 /* Called after any change of the member's state. */
 static void agent_on_member_changed(void *arg)
 {
@@ -374,7 +434,8 @@ static void agent_on_member_changed(void *arg)
 		notify_send("STATUS=%s, quorum: %s%s", member_state(agent->parts.member),
 			member_quorum(agent->parts.member) ? "yes" : "no",
 			member_leads(agent->parts.member) ? ", leader" : "");
-	/* This comes first, because the rekeyer drops former keys. */
+	agent_check_alone(agent);
+	/* This comes before the rekeyer, which drops former keys. */
 	if (agent->snapshot_keys)
 		snapshot_keys_update(agent->snapshot_keys, agent->rt.conf->paths.config_dir,
 			agent->rt.identity->bundle);
@@ -485,8 +546,11 @@ static void agent_stop_member(struct agent *agent)
 	signals_detach(agent->signals);
 	if (agent->commands)
 		commands_drop(agent->commands, "the membership changed during the operation");
-	if (agent->status)
+	if (agent->status) {
+		status_report(agent->status, FINDING_OLD_IMAGE, NULL);
 		status_detach(agent->status);
+	}
+	worker_forget(TAKE(agent->bundle_write));
 	join_listener_free(TAKE(agent->parts.join_listener));
 	if (agent->migration)
 		migrator_detach(agent->migration);
@@ -622,6 +686,7 @@ static void agent_on_database_changed(void *arg)
 {
 	struct agent *agent = arg;
 
+	agent_check_alone(agent);
 	if (agent->resources)
 		api_resources_changed(agent->resources);
 	if (agent->parts.hardware)

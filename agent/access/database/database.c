@@ -60,7 +60,7 @@ struct database {
 	struct replica_listener listener;
 	struct accounts *accounts;
 	struct db *empty; /* NULL until it is read */
-	bool storing_uuid, finishing;
+	bool storing_uuid, finishing, outdated;
 	struct list writes;
 	struct loop_defer *refuse;
 	struct loop_timer *grace; /* runs for GRACE after the member has started */
@@ -188,7 +188,19 @@ static const char *database_alone(void *arg)
 {
 	const struct database *d = arg;
 
-	return d->identity && d->identity->bundle->alone ? d->identity->name : NULL;
+	if (!d->identity || !d->identity->bundle->alone || d->outdated)
+		return NULL;
+	return d->identity->name;
+}
+
+void database_set_outdated(struct database *d)
+{
+	d->outdated = true;
+}
+
+bool database_is_outdated(const struct database *d)
+{
+	return d->outdated;
 }
 
 /* ---- callbacks of the writer ---- */
@@ -201,6 +213,11 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 
 	if (d->config.rt->stopping && !d->finishing)
 		return err_set(why, -ESHUTDOWN, "collectived is stopping");
+	if (d->outdated)
+		return err_set(why, -EHOSTDOWN,
+			"this server's data are from before other servers joined it: see "
+			"collective "
+			"status");
 	member_fence(member, &fence);
 	*record_rev = fence.record_rev;
 	/* a plan that is made from an old copy would leave out values that others have changed since */
@@ -455,6 +472,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 
 void database_detach(struct database *d)
 {
+	d->outdated = false;
 	list_del(&d->listener.link);
 	/* the writes that end here may still read */
 	writer_free(TAKE(d->writer));

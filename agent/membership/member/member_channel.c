@@ -77,6 +77,9 @@ static bool on_has_present_registry(void *arg)
 {
 	const struct member_channel_config *config = arg;
 
+	/* A server that is alone has deleted nobody. If a member calls it, it was put back from an image. */
+	if (config->rt->identity->bundle->alone)
+		return false;
 	return member_quorum(config->member) && member_view_age(config->member) == 0;
 }
 

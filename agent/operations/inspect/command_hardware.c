@@ -15,6 +15,7 @@
 #include "base/macros.h"
 #include "command/row_stream.h"
 #include "conf/conf.h"
+#include "database/database.h"
 #include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "member/registry.h"
@@ -26,13 +27,14 @@ void command_hardware(struct command *cmd, const json *message UNUSED)
 	bool founds = !env->parts->member && founder_serves_changes(env->founder);
 	const char *name = env->parts->member || founds ? env->rt->identity->name : NULL;
 	const struct db *db = env->parts->member ? command_db(cmd, NULL) : NULL;
+	const struct api_database *database = database_api(env->database);
 	const struct bitset *nodes = NULL;
 	struct err err = {""};
 	usec_t age;
 	json *reply = json_new_object();
 
 	if (db)
-		nodes = env->rt->identity->bundle->alone ? db_nodes(db) : db_managed_by(db, name);
+		nodes = database->alone(database->arg) ? db_nodes(db) : db_managed_by(db, name);
 	json_set_str(reply, "socket", env->rt->conf->hardware.socket);
 	json_set_str(reply, "member", name);
 	json_set_str(reply, "mode",

@@ -1,12 +1,15 @@
 """Servers whose disks are copies: of an image, of a single server, and of a member that still runs."""
 
 import os
+import pathlib
 import shutil
 import threading
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.base.wait import holds_for, wait_until
+from harness.member.findings import wait_finding, wait_no_finding
 from harness.network.firewall import firewall, on
 from harness.network.networks import Namespaces
 from harness.releases.released import use_released
@@ -179,3 +182,70 @@ def test_copies_of_a_single_server_that_have_diverged_form_a_collective(new_site
     site.settled([mgt1, copy])
     site.wait_voters(1, 1)
     assert copy.run("nodelist") == mgt1.run("nodelist") == "n1\n"
+
+
+def is_alone(server):
+    return "alone yes" in pathlib.Path(server.path("cfg/collective")).read_text(encoding="ascii")
+
+
+def grow_and_put_back(site, mgt1, folders, images, join):
+    """Takes an image of these folders while mgt1 is alone, lets mgt2 join, and puts the image back."""
+    wait_until(lambda: mgt1.run("nodedefine n1-n2"), "the first change")
+    mgt1.power_off()
+    for number, folder in enumerate(folders):
+        shutil.copytree(folder, images / str(number))
+    mgt1.power_on()
+    wait_until(lambda: mgt1.run("nodedefine n3"), "mgt1 to be back")
+    mgt2 = join()
+    site.settled([mgt1, mgt2])
+    site.wait_voters(1, 1)
+    mgt1.run("nodeattrib n2 collective.manager=mgt2")
+    site.saved([mgt1, mgt2])
+    mgt1.power_off()
+    for number, folder in enumerate(folders):
+        shutil.rmtree(folder)
+        shutil.copytree(images / str(number), folder)
+    assert is_alone(mgt1)
+    mgt1.power_on()
+    return mgt2
+
+
+@pytest.mark.usefixtures("short_leases")
+def test_a_founder_with_its_first_bundle_finds_the_others_in_etcd(new_site, tmp_path):
+    """etcd's data are on a disk that the image does not cover."""
+    site = new_site(confluent=None)
+    mgt1 = site.agent("mgt1", name="mgt1")
+    mgt2 = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir], tmp_path, lambda: site.add(mgt1, "mgt2"))
+    wait_until(lambda: not is_alone(mgt1), "the bundle to be saved")
+    site.settled([mgt1, mgt2])
+    assert mgt1.ask("hardware")["nodes"] == 2
+    wait_until(lambda: mgt2.collective("on", "mgt1", mgt2.command, "show").rc == 0, "mgt1 to accept calls")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.essential
+@pytest.mark.stand_in
+@pytest.mark.usefixtures("short_leases")
+def test_a_founder_from_an_image_gives_way_when_a_member_calls(new_site, tmp_path):
+    """Its port is open, because confluent follows."""
+    site = new_site(network=Namespaces())
+    first, second = site.server("mgt1"), site.server("mgt2")
+    mgt1 = first.agent.start()
+
+    def join():
+        site.join(second.agent.start())
+        return second.agent
+
+    mgt2 = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir, mgt1.etcd_folder], tmp_path, join)
+    remedy = wait_finding(mgt1, "old_image", deadline=EVENTUALLY)["remedy"]
+    assert "before other servers joined" in mgt1.on_nodes("nodedefine", "n9").err
+    assert mgt1.ask("hardware")["nodes"] == 0
+    wait_until(lambda: not mgt2.has_quorum(), "mgt2 to miss its only voter")
+    assert mgt2.raw_show()["state"] != "removed"
+    assert "collective rescue" in remedy and mgt2.collective("rescue", "--yes", "--lost", "mgt1").rc == 0
+    token = wait_until(lambda: mgt2.invite("mgt1"), "the former lease of mgt1 to end")
+    answer = mgt1.collective(*remedy.split("here: collective ")[1].split(), "-i", token)
+    assert answer.rc == 0, answer
+    site.settled([mgt1, mgt2])
+    wait_no_finding(mgt1, "old_image")
+    assert mgt1.run("nodelist").split() == ["n1", "n2", "n3"]
