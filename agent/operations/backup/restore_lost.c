@@ -386,11 +386,10 @@ struct choosing {
 	void *arg;
 };
 
-static void lost_choose_account(
-	const struct choosing *c, const struct store_kv *cached, const struct store_kv *present)
+static void lost_choose_account(const struct choosing *c, const char *key,
+	const struct store_kv *cached, const struct store_kv *present)
 {
 	struct restore_lost *l = c->lost;
-	const char *key = cached ? cached->key : present->key;
 	struct lost_key facts = {.touched = set_has(&l->touched, key)};
 	const struct store_kv *chosen;
 	enum lost_verdict verdict;
@@ -416,7 +415,7 @@ static void lost_on_cached_account(const struct store_kv *kv, void *arg)
 {
 	const struct choosing *c = arg;
 
-	lost_choose_account(c, kv, replica_get(lost_replica(c->lost), kv->key));
+	lost_choose_account(c, kv->key, kv, replica_get(lost_replica(c->lost), kv->key));
 }
 
 static void lost_on_present_account(const struct store_kv *kv, void *arg)
@@ -424,7 +423,7 @@ static void lost_on_present_account(const struct store_kv *kv, void *arg)
 	const struct choosing *c = arg;
 
 	if (!other_keys_get(c->lost->cache->accounts, kv->key, kv->key_len))
-		lost_choose_account(c, NULL, kv);
+		lost_choose_account(c, kv->key, NULL, kv);
 }
 
 void restore_lost_accounts(
