@@ -18,4 +18,19 @@ int backup_password(struct call *call, bool twice, char **ret, struct err *err) 
  * nodes: the names of the only nodes in it; NULL: all. */
 int dump_before_restore(struct call *call, const char *folder, const json *nodes);
 
+struct dump_standalone {
+	/* From confluent's own database; each may be NULL. */
+	const char *own_key;	  /* the "cryptkey" of its keys.json */
+	const json *own_globals;  /* its globals.json */
+	const json *own_accounts; /* its main.json, if its users may never have been imported */
+	/* The results. */
+	json *notes; /* lines about what differs from the collective's database */
+	json *roles; /* by the path of an account, the role that has become Stub */
+};
+
+/* Writes the dump from which `hardware disable` makes confluent's database. It needs no quorum, and prints nothing. */
+int dump_for_standalone(struct call *call, const char *folder, struct dump_standalone *standalone,
+	struct err *err) MUST_CHECK;
+void dump_standalone_done(struct dump_standalone *standalone);
+
 #endif

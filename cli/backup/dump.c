@@ -30,14 +30,16 @@
 
 #define PAUSE_MAX (60 * USEC_PER_SEC)
 #define INDEX	  "id.index"
+#define AUTOSENSE "discovery.autosense"
 
 struct dump_state {
 	struct dump_files *files;
 	struct dump_export *export; /* NULL: the backup is for a collective */
 	json *begin;		    /* the first frame; it may have keys in clear */
 	json *end;
-	json *parts;  /* the attributes of the next entry; NULL: it has them itself */
-	size_t nodes; /* received so far */
+	json *parts;		  /* the attributes of the next entry; NULL: it has them itself */
+	size_t nodes;		  /* received so far */
+	json *users, *usergroups; /* the names that were received; NULL: they are not collected */
 	bool config;
 	bool groups_use_index; /* in an expression; the agent sends the groups first */
 };
@@ -58,6 +60,7 @@ struct dump_state {
 struct dump_export {
 	struct buf table; /* Python; empty: confluent is not installed */
 	json *notes;	  /* by their text, the list of the names that each is about */
+	json *roles;	  /* not owned; NULL: roles that become Stub get a note instead */
 	int64_t last_index;
 };
 
@@ -200,6 +203,12 @@ static const char *export_role(
 {
 	if (account_role_is_built_in(role))
 		return role;
+	if (e->roles && role && *role && account_name_fits_path(name)) {
+		CLEANUP(freep) char *path = xasprintf("/%ss/%s", kind, name);
+
+		json_set_str(e->roles, path, role);
+		return "Stub";
+	}
 	export_note(e, name,
 		role && *role ? xasprintf("the role %s becomes Stub; when confluent runs, use "
 					  "'confetty set /%ss/NAME role=%s': %s",
@@ -240,19 +249,21 @@ static json *export_account(
 	return exported;
 }
 
-static void dump_export_print_notes(const struct dump_export *e, FILE *out)
+static void dump_export_add_notes(const struct dump_export *e, json *lines)
 {
 	const json *note, *it;
 
 	json_foreach (note, e->notes) {
 		CLEANUP(freep) const char **names = xcalloc(json_count(note), sizeof(*names));
 		CLEANUP(freep) char *range = NULL;
+		CLEANUP(freep) char *line = NULL;
 		size_t n = 0;
 
 		json_foreach (it, note)
 			names[n++] = json_text(it);
 		range = noderange_fold(names, n);
-		output_line(out, "%s %s", json_name(note), range);
+		line = xasprintf("%s %s", json_name(note), range);
+		json_add_str(lines, line);
 	}
 }
 
@@ -265,6 +276,8 @@ static void dump_state_done(struct dump_state *d)
 	json_wipe(d->begin);
 	json_free(d->end);
 	json_free(d->parts);
+	json_free(d->users);
+	json_free(d->usergroups);
 }
 
 /* Marks a value that a restore would refuse if somebody had typed it. */
@@ -359,6 +372,10 @@ static int dump_on_frame(const json *frame, void *arg)
 	}
 	if (json_at(frame, "node"))
 		progress_report("%zu nodes read", ++d->nodes);
+	if (d->users && json_str(frame, "user", &name, NULL) == 0)
+		json_set_null(d->users, name);
+	if (d->usergroups && json_str(frame, "usergroup", &name, NULL) == 0)
+		json_set_null(d->usergroups, name);
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		if (json_str(frame, kinds[i], &name, NULL) == 0)
 			dump_add(d, kinds[i], name, entry);
@@ -434,18 +451,30 @@ static const char *choose_keys(struct call *call, struct err *err)
 
 /* ---- the result ---- */
 
-static void dump_print_notes(struct call *call, const struct dump_state *d)
+static void dump_add_notes(const struct dump_state *d, json *lines)
 {
 	int64_t invalid = answer_count(d->end, "odd");
 
-	if (invalid > 0)
-		output_line(call->err,
+	if (invalid > 0) {
+		CLEANUP(freep)
+		char *line = xasprintf(
 			"%lld key%s in etcd can't be used, so the backup of %s is incomplete (see "
 			"collective show -v; for plain-text secrets, run collective secret "
 			"seal and back up again)",
 			(long long)invalid, invalid == 1 ? "" : "s", invalid == 1 ? "it" : "them");
+
+		json_add_str(lines, line);
+	}
 	if (d->export)
-		dump_export_print_notes(d->export, call->err);
+		dump_export_add_notes(d->export, lines);
+}
+
+static void dump_print_notes(struct call *call, const struct dump_state *d)
+{
+	CLEANUP(json_freep) json *lines = json_new_array();
+
+	dump_add_notes(d, lines);
+	output_print_lines(call->err, "", lines, "");
 	if (call_option(call, "unprotected") || call_option(call, "for-confluent"))
 		fprintf(call->err, "%s decrypts all secrets of this backup: store it separately\n",
 			DUMP_KEYS);
@@ -472,16 +501,12 @@ static int dump_print(struct call *call, struct dump_state *d, const char *folde
 	return CLI_OK;
 }
 
-static int dump_write(struct call *call, struct dump_state *d, const char *folder, json *request)
+static int dump_save(struct dump_state *d, const char *folder, struct err *err)
 {
-	struct err err = {""};
 	int rc;
 
-	json_set_bool(request, "parts", true);
-	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, d, &d->end) != CLI_OK)
-		return CLI_FAILED;
 	if (!d->begin || !json_is_object(json_at(d->begin, "members")))
-		return command_failed(call, "unexpected answer from collectived");
+		return err_set(err, -EPROTO, "unexpected answer from collectived");
 	if (json_text(json_at(d->end, "uuid")))
 		json_set_str(dump_files_globals(d->files), DUMP_UUID, answer_text(d->end, "uuid"));
 	/* confluentdbutil gives this id.index to the next node that is created */
@@ -491,9 +516,19 @@ static int dump_write(struct call *call, struct dump_state *d, const char *folde
 	progress_report("Writing the files");
 	/* confluentdbutil would take the members for those of its own collective mode */
 	rc = dump_files_write(d->files, folder, d->export ? NULL : json_at(d->begin, "members"),
-		json_at(d->begin, "keys"), &err);
+		json_at(d->begin, "keys"), err);
 	progress_end();
-	return rc < 0 ? command_failed(call, err.text) : CLI_OK;
+	return rc;
+}
+
+static int dump_write(struct call *call, struct dump_state *d, const char *folder, json *request)
+{
+	struct err err = {""};
+
+	json_set_bool(request, "parts", true);
+	if (rows_ask(call, request, PAUSE_MAX, dump_on_frame, d, &d->end) != CLI_OK)
+		return CLI_FAILED;
+	return dump_save(d, folder, &err) < 0 ? command_failed(call, err.text) : CLI_OK;
 }
 
 int dump_to(struct call *call, const char *folder, json *request)
@@ -520,6 +555,69 @@ int dump_before_restore(struct call *call, const char *folder, const json *nodes
 	}
 	json_set_bool(dump_files_globals(d.files), DUMP_EXACT, true);
 	return dump_write(call, &d, folder, request);
+}
+
+/* Adds what only confluent's own database has. An import that takes the users also stores a UUID. */
+static void dump_add_own(struct dump_state *d, const struct dump_standalone *standalone)
+{
+	const json *autosense = json_get(standalone->own_globals, AUTOSENSE);
+	const json *uuid = json_get(standalone->own_globals, DUMP_UUID);
+	const json *it;
+
+	if (autosense)
+		json_set(dump_files_globals(d->files), AUTOSENSE, json_clone(autosense));
+	if (json_text(json_at(d->end, "uuid")))
+		return;
+	if (uuid)
+		json_set(dump_files_globals(d->files), DUMP_UUID, json_clone(uuid));
+	json_foreach (it, json_get(standalone->own_accounts, "users")) {
+		if (!json_get(d->users, json_name(it)))
+			dump_add(d, "user", json_name(it), it);
+	}
+	json_foreach (it, json_get(standalone->own_accounts, "usergroups")) {
+		if (!json_get(d->usergroups, json_name(it)))
+			dump_add(d, "usergroup", json_name(it), it);
+	}
+}
+
+int dump_for_standalone(
+	struct call *call, const char *folder, struct dump_standalone *standalone, struct err *err)
+{
+	CLEANUP(dump_state_done) struct dump_state d = {.files = dump_files_new(false)};
+	json *request = command_request("dump");
+	int rc;
+
+	d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
+	d.users = json_new_object();
+	d.usergroups = json_new_object();
+	d.export->roles = standalone->roles = json_new_object();
+	json_set_str(request, "keys", "confluent");
+	json_set_bool(request, "parts", true);
+	json_set_bool(request, "without_quorum", true);
+	json_set_bool(request, "standalone", true);
+	if (standalone->own_key)
+		json_set_str(request, "cryptkey", standalone->own_key);
+	rc = rows_answer(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end, err);
+	progress_end();
+	if (rc < 0)
+		return rc;
+	if (!json_is_array(json_at(d.end, "notes")))
+		return err_set(err, -EPROTO,
+			"the agent is older than this command: systemctl restart collectived");
+	dump_add_own(&d, standalone);
+	standalone->notes = json_clone(json_at(d.end, "notes"));
+	if (json_at(d.end, "stale"))
+		json_add_str(standalone->notes, "The database is from this member's cache, and "
+						"lacks what the other members "
+						"have changed since it was current.");
+	dump_add_notes(&d, standalone->notes);
+	return dump_save(&d, folder, err);
+}
+
+void dump_standalone_done(struct dump_standalone *standalone)
+{
+	json_free(TAKE(standalone->notes));
+	json_free(TAKE(standalone->roles));
 }
 
 int run_dump(struct call *call)

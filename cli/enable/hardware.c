@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "cli/backup/restore_files.h"
 #include "cli/enable/hardware_import.h"
+#include "cli/enable/hardware_present.h"
 #include "cli/enable/hardware_read.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/enable/hardware_state.h"
@@ -32,9 +33,13 @@ static const char *const fed_notes[] = {
 	NULL,
 };
 
-static const char *const disable_notes[] = {
-	"Changes since 'hardware enable' stay in the collective; confluent gets its former nodes "
-	"back.",
+static const char *const present_notes[] = {
+	"From then on, confluent and the collective do not get each other's changes.",
+	NULL,
+};
+
+static const char *const unfinished_notes[] = {
+	"'hardware enable' has not finished, so confluent keeps the database that it had before.",
 	"If a node is in both databases, two programs open its console: remove it from one of "
 	"them.",
 	NULL,
@@ -172,7 +177,7 @@ static bool enable_imports_own(const struct hardware_state *state)
 static int enable_note_import(const struct hardware_state *state, struct err *err)
 {
 	CLEANUP(freep) char *note = file_join(state->folder, HARDWARE_IMPORTED);
-	int rc = server_set_import_pending(&server_paths, false, err);
+	int rc = server_set_note(&server_paths, SERVER_IMPORTING, false, err);
 
 	return rc == 0 && enable_imports_own(state) ? file_replace(note, "", 0, 0600, err) : rc;
 }
@@ -243,6 +248,18 @@ static int enable_note_feeding(const struct hardware_facts *f, struct err *err)
 	return rc == 0 ? server_do(SYSTEMCTL("daemon-reload"), err) : rc;
 }
 
+/* The notes tell `disable` which database confluent is to get. */
+static int enable_note_begin(const struct hardware_state *state, struct err *err)
+{
+	int rc = hardware_folder_forget_next(&state->confluent, err);
+
+	if (rc == 0)
+		rc = server_set_note(&server_paths, SERVER_ROLES, false, err);
+	if (rc == 0 && hardware_plan_begins(&state->facts))
+		rc = server_set_note(&server_paths, SERVER_ENABLING, true, err);
+	return rc;
+}
+
 /* noted: enable_try() has printed the notes of the import. */
 static int enable_carry_out(
 	struct call *call, struct hardware_state *state, unsigned steps, bool noted)
@@ -254,7 +271,8 @@ static int enable_carry_out(
 	bool changed = told && state->facts.dropin == DROPIN_FED;
 	struct err err = {""};
 
-	if (enable_first_phase(call, state, steps, &err) < 0 ||
+	if (enable_note_begin(state, &err) < 0 ||
+		enable_first_phase(call, state, steps, &err) < 0 ||
 		enable_note_feeding(&state->facts, &err) < 0)
 		return enable_failed(call, &err);
 	if (!told && hardware_plan_why_fed(&state->facts))
@@ -269,6 +287,9 @@ static int enable_carry_out(
 		changed |= !state->facts.dump || hardware_import_added(&import);
 	}
 	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, state, &err) < 0)
+		return enable_failed(call, &err);
+	if (!(steps & STEP_LATER) &&
+		server_set_note(&server_paths, SERVER_ENABLING, false, &err) < 0)
 		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
 		status = "confluent is waiting for nodes, because this server is not in a "
@@ -349,37 +370,79 @@ static int hardware_enable(struct call *call)
 
 /* ---- disable ---- */
 
+static const char *const *disable_notes(const struct hardware_facts *f, unsigned steps)
+{
+	if (steps & STEP_SWITCH)
+		return present_notes;
+	return steps & STEP_START && !f->withdrawn ? unfinished_notes : NULL;
+}
+
+static const char *disable_status(const struct hardware_facts *f, unsigned steps)
+{
+	if (!hardware_plan_returns(f))
+		return "confluent is stopped: it was not running before";
+	if (steps & STEP_SWITCH)
+		return "confluent runs on its own again, with the present database";
+	/* The interrupted command has already chosen the database. */
+	if (f->withdrawn)
+		return "confluent runs on its own again";
+	return "confluent runs on its own again, with its former database";
+}
+
+static int disable_refused(struct call *call, const struct err *err)
+{
+	output_line(call->err, "%s", err->text);
+	return command_failed(
+		call, "nothing was stopped or changed: fix the problem, and repeat the command");
+}
+
+static int disable_carry_out(struct hardware_state *state, unsigned steps, struct err *err)
+{
+	int rc = hardware_run_steps(hardware_disable_actions, steps, state, err);
+
+	if (rc < 0)
+		return rc;
+	if (hardware_plan_returns(&state->facts))
+		hardware_present_set_roles(state);
+	return server_remove_dropin(&server_paths, err);
+}
+
 static int hardware_disable(struct call *call)
 {
 	CLEANUP(hardware_state_done) struct hardware_state state;
 	const struct hardware_action *actions = hardware_disable_actions;
 	struct err err = {""};
+	bool dry_run = call_option(call, "dry-run") != NULL;
 	unsigned steps = 0;
 
-	if (hardware_state_read(call, NULL, &state, &err) < 0 ||
-		hardware_plan_disable(&state.facts, &steps, &err) < 0)
+	if (hardware_state_read(call, NULL, &state, &err) < 0)
 		return command_failed(call, err.text);
+	if (hardware_plan_disable(&state.facts, &steps, &err) < 0)
+		return disable_refused(call, &err);
 	if (!steps)
 		return hardware_print_status(call, actions, 0,
 			"confluent is not connected to the collective on this server: nothing to "
 			"do",
 			NULL, false);
-	hardware_print_plan(call, actions, steps, disable_notes, NULL);
-	if (call_option(call, "dry-run"))
+	hardware_print_plan(call, actions, steps, disable_notes(&state.facts, steps), NULL);
+	fflush(call->out);
+	if (steps & STEP_EXPORT &&
+		hardware_present_try(&state, dry_run || !call_option(call, "yes"), &err) < 0) {
+		err_wrap(&err, 0, HARDWARE_NO_PRESENT);
+		return disable_refused(call, &err);
+	}
+	if (dry_run)
 		return hardware_print_status(
 			call, actions, steps, "nothing was changed", NULL, false);
 	if (!ask_continue(call, command_text_out(call)))
 		return CLI_FAILED;
 	hardware_forget_dump();
-	if (hardware_run_steps(actions, steps, &state, &err) < 0 ||
-		server_remove_dropin(&server_paths, &err) < 0) {
+	if (disable_carry_out(&state, steps, &err) < 0) {
 		output_line(call->err, "%s", err.text);
 		return command_failed(call, "repeat 'collective hardware disable' to continue");
 	}
-	return hardware_print_status(call, actions, steps,
-		steps & STEP_START ? "confluent runs on its own again, with its former database"
-				   : "confluent is stopped: it was not running before",
-		NULL, true);
+	return hardware_print_status(
+		call, actions, steps, disable_status(&state.facts, steps), NULL, true);
 }
 
 /* ---- show ---- */

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/backup/dump_files.h"
 #include "cli/backup/restore_files.h"
 #include "cli/enable/hardware_settings.h"
 
@@ -20,6 +22,9 @@
 #define SETTINGS_MAX ((size_t)1 << 20)
 #define GLOBALS	     "globals"	  /* in cfg/: the master key and the UUID */
 #define MEMBERS	     "collective" /* in cfg/ */
+#define NEXT_PART    HARDWARE_NEXT ".part"
+#define RUN_FOLDER   RUNDIR "/confluent"
+#define REAL_FOLDER  RUN_FOLDER "/real" /* see folder_enter() */
 #define GLOBALS_MAX  ((size_t)64 << 20)
 
 /* ---- what is there ---- */
@@ -266,6 +271,160 @@ static int folder_restore(const struct hardware_folder *f, const char *name UNUS
 int hardware_folder_restore(const struct hardware_folder *f, struct err *err)
 {
 	return folder_as_user(f, folder_restore, NULL, err);
+}
+
+/* ---- the next database ---- */
+
+bool hardware_folder_has_next(const struct hardware_folder *f)
+{
+	return folder_exists(f, HARDWARE_NEXT);
+}
+
+/* It is renamed first, so that a part of it never passes for the whole. */
+static int folder_forget_next(
+	const struct hardware_folder *f, const char *name UNUSED, struct err *err)
+{
+	CLEANUP(freep) char *next = file_join(f->path, HARDWARE_NEXT);
+	CLEANUP(freep) char *part = file_join(f->path, NEXT_PART);
+	int rc = file_remove_folder(part, err);
+
+	if (rc == 0)
+		rc = file_rename(next, part, err);
+	return rc == 0 ? file_remove_folder(part, err) : rc;
+}
+
+int hardware_folder_forget_next(const struct hardware_folder *f, struct err *err)
+{
+	if (!hardware_folder_has_next(f) && !folder_exists(f, NEXT_PART))
+		return 0;
+	return folder_as_user(f, folder_forget_next, NULL, err);
+}
+
+static int folder_begin_next(const struct hardware_folder *f, const char *name, struct err *err)
+{
+	CLEANUP(freep) char *part = file_join(f->path, NEXT_PART);
+	CLEANUP(freep) char *myname = file_join(part, "myname");
+	int rc = folder_forget_next(f, NULL, err);
+
+	if (rc == 0)
+		rc = file_make_folder(part, 0700, err);
+	return rc == 0 ? file_replace(myname, name, strlen(name), 0644, err) : rc;
+}
+
+static int folder_sync_file(const char *path, const char *to UNUSED, struct err *err)
+{
+	CLEANUP(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	return fd < 0 || fsync(fd) < 0 ? err_errno(err, -errno, "cannot write %s", path) : 0;
+}
+
+static int folder_finish_next(
+	const struct hardware_folder *f, const char *name UNUSED, struct err *err)
+{
+	CLEANUP(freep) char *next = file_join(f->path, HARDWARE_NEXT);
+	CLEANUP(freep) char *part = file_join(f->path, NEXT_PART);
+	int rc = folder_each(part, "", "", folder_sync_file, err);
+
+	if (rc < 0)
+		return rc;
+	if (folder_each(part, GLOBALS, "", NULL, NULL) <= 0)
+		return err_set(err, -EIO, "confluentdbutil has written no database");
+	return file_rename(part, next, err);
+}
+
+static int folder_link(const char *from, const char *to, struct err *err)
+{
+	if (symlink(from, to) < 0 && errno != EEXIST)
+		return err_errno(err, -errno, "cannot create %s", to);
+	return 0;
+}
+
+/*
+ * The paths of confluentdbutil are built in, so it gets a view in which cfg/ is the next database, and all else links to
+ * confluent's files. The view belongs to root, because the program otherwise tries to change the owner of every file. It
+ * also refuses to work while it sees the process id of a running confluent.
+ */
+static int folder_enter(const void *arg, struct err *err)
+{
+	const struct hardware_folder *f = arg;
+	int rc = file_make_folder(RUN_FOLDER, 0755, err);
+
+	if (rc < 0)
+		return rc;
+	if (mount("tmpfs", RUN_FOLDER, "tmpfs", 0, "mode=755") < 0 ||
+		mkdir(REAL_FOLDER, 0755) < 0 ||
+		mount(f->path, REAL_FOLDER, NULL, MS_BIND | MS_REC, NULL) < 0 ||
+		mount("tmpfs", CONFLUENT_FOLDER, "tmpfs", 0, "mode=755") < 0)
+		return err_errno(err, -errno, "cannot mount a view of %s", f->path);
+	rc = folder_link(REAL_FOLDER "/" NEXT_PART, CONFLUENT_FOLDER "/cfg", err);
+	if (rc == 0)
+		rc = folder_each(REAL_FOLDER, "", CONFLUENT_FOLDER, folder_link, err);
+	return MIN(rc, 0);
+}
+
+/* The folder comes last: until then only root can have put anything into it. */
+static int folder_give_dump(const struct hardware_folder *f, const char *dump, struct err *err)
+{
+	static const char *const names[] = {DUMP_MAIN, DUMP_KEYS, DUMP_GLOBALS, "."};
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		CLEANUP(freep) char *path = file_join(dump, names[i]);
+
+		if (chown(path, f->user.uid, f->user.gid) < 0)
+			return err_errno(err, -errno, "cannot give %s to confluent's user", path);
+	}
+	return 0;
+}
+
+int hardware_folder_build(const struct hardware_folder *f, const char *tool, const char *dump,
+	const char *name, struct err *err)
+{
+	const char *const words[] = {tool, "restore", dump, NULL};
+	int rc = folder_give_dump(f, dump, err);
+
+	if (rc == 0)
+		rc = folder_as_user(f, folder_begin_next, name, err);
+	if (rc == 0)
+		rc = server_do_apart(&f->user, folder_enter, f, words, err);
+	if (rc == 0)
+		rc = folder_as_user(f, folder_finish_next, NULL, err);
+	if (rc < 0)
+		(void)!hardware_folder_forget_next(f, NULL);
+	return rc;
+}
+
+static int folder_keep_former(const struct hardware_folder *f, const char *former, struct err *err)
+{
+	for (unsigned number = 1;; number++) {
+		CLEANUP(freep)
+		char *kept = xasprintf("%s/" CONFLUENT_ARCHIVE ".%u", f->path, number);
+
+		if (!file_exists(kept))
+			return file_rename(former, kept, err);
+	}
+}
+
+static int folder_switch(const struct hardware_folder *f, const char *name UNUSED, struct err *err)
+{
+	CLEANUP(freep) char *cfg = file_join(f->path, "cfg");
+	CLEANUP(freep) char *next = file_join(f->path, HARDWARE_NEXT);
+	CLEANUP(freep) char *archive = file_join(f->path, CONFLUENT_ARCHIVE);
+	bool cached = file_exists(archive);
+	int rc;
+
+	if (!file_exists(next))
+		return err_set(err, -ENOENT, "%s is missing", next);
+	rc = folder_write_settings(f, 0, err);
+	if (rc == 0 && cached)
+		rc = file_remove_folder(cfg, err);
+	if (rc == 0)
+		rc = folder_keep_former(f, cached ? archive : cfg, err);
+	return rc == 0 ? file_rename(next, cfg, err) : rc;
+}
+
+int hardware_folder_switch(const struct hardware_folder *f, struct err *err)
+{
+	return folder_as_user(f, folder_switch, NULL, err);
 }
 
 /* ---- programs ---- */

@@ -1,8 +1,8 @@
 /*
  * struct hardware_folder: confluent's folder, as `collective hardware` changes it for a confluent that follows the agent.
  *
- * The first load replaces confluent's database, so cfg/ is archived before, and put back by `disable`. All changes are
- * made as confluent's user: confluent refuses to start with files of root's, and root must not follow links that this
+ * The first load replaces confluent's database, so cfg/ is archived before. `disable` makes a new one, or puts the archive
+ * back. All changes are made as confluent's user: confluent refuses to start with files of root's, and root must not follow links that this
  * user has made. Confluent must not use the folder meanwhile. Each function completes an interrupted call of itself.
  */
 #ifndef CLI_HARDWARE_FOLDER_H
@@ -17,6 +17,8 @@
 
 /* Has the list of members that the archive had, if confluent was in its own collective mode. */
 #define HARDWARE_FORMER_MEMBERS "cfg.former-members"
+/* A complete database that is to take the place of cfg/. */
+#define HARDWARE_NEXT "cfg.next"
 
 struct restore_files;
 
@@ -53,5 +55,15 @@ int hardware_folder_prepare(
 	const struct hardware_folder *f, const char *name, struct err *err) MUST_CHECK;
 /* Puts the archive back, for a confluent outside any collective, and undoes the changes of service.cfg. */
 int hardware_folder_restore(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+
+/* Has confluentdbutil restore a dump of root's into HARDWARE_NEXT, for a confluent of this name. Confluent may be running:
+ * nothing else in its folder changes. The dump is given to confluent's user. */
+int hardware_folder_build(const struct hardware_folder *f, const char *tool, const char *dump,
+	const char *name, struct err *err) MUST_CHECK;
+bool hardware_folder_has_next(const struct hardware_folder *f);
+int hardware_folder_forget_next(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+/* Puts HARDWARE_NEXT in place, and undoes the changes of service.cfg. The database from before `enable` is kept as
+ * CONFLUENT_ARCHIVE.N, because the name without a number says that cfg/ is only a cache. */
+int hardware_folder_switch(const struct hardware_folder *f, struct err *err) MUST_CHECK;
 
 #endif

@@ -154,9 +154,51 @@ int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, st
 	return 0;
 }
 
+bool hardware_plan_begins(const struct hardware_facts *f)
+{
+	return plan_is_first(f) && !f->archived;
+}
+
 bool hardware_plan_returns(const struct hardware_facts *f)
 {
 	return (f->ran || f->at_home) && f->unit != UNIT_MISSING && f->unit != UNIT_MASKED;
+}
+
+/* True: confluent's own database is still its latest. Releases before 0.9.0 did not note an unfinished `enable`. */
+static bool plan_enable_is_unfinished(const struct hardware_facts *f)
+{
+	if (f->pending || f->saved)
+		return true;
+	return !f->loaded && (f->enabling || (f->moved && !f->member));
+}
+
+/* Adds the steps that give confluent the present database, if it is to get that. */
+static int plan_present(const struct hardware_facts *f, unsigned *steps, struct err *err)
+{
+	if (!(f->ran || f->at_home) || f->unit == UNIT_MISSING || plan_enable_is_unfinished(f))
+		return 0;
+	/* An interrupted command has stopped the agent. A running one has newer data. */
+	if (f->next && (f->withdrawn || (!f->agent && f->unit == UNIT_STOPPED))) {
+		*steps |= STEP_SWITCH;
+		return 0;
+	}
+	if (f->withdrawn)
+		return 0;
+	if (f->unit == UNIT_MASKED)
+		return err_set(
+			err, -EACCES, "confluent.service is masked: systemctl unmask confluent");
+	if (f->no_tool)
+		return err_set(err, -ENOENT,
+			"confluent can't get the present database, because there is no "
+			"confluentdbutil in /opt/confluent/bin or in PATH: reinstall confluent");
+	if (!f->agent)
+		return err_set(err, -ESRCH,
+			"confluent can't get the present database, because the agent does not "
+			"answer: %s",
+			f->at_home ? "run 'collective hardware enable' first"
+				   : "systemctl start collectived");
+	*steps |= STEP_EXPORT | STEP_SWITCH;
+	return 0;
 }
 
 int hardware_plan_disable(const struct hardware_facts *f, unsigned *ret_steps, struct err *err)
@@ -168,9 +210,14 @@ int hardware_plan_disable(const struct hardware_facts *f, unsigned *ret_steps, s
 	*ret_steps = 0;
 	if (rc < 0 || (f->dropin == DROPIN_NONE && !plan_has_followed(f)))
 		return rc;
+	rc = plan_present(f, &steps, err);
+	if (rc < 0)
+		return rc;
 	if (plan_has_followed(f))
-		steps |= STEP_STOP_AGENT | STEP_UNFOLLOW;
-	if (f->unit == UNIT_RUNNING && (!f->at_home || steps & STEP_UNFOLLOW))
+		steps |= STEP_STOP_AGENT;
+	if (plan_has_followed(f) && !(steps & STEP_SWITCH))
+		steps |= STEP_UNFOLLOW;
+	if (f->unit == UNIT_RUNNING && (!f->at_home || steps & (STEP_UNFOLLOW | STEP_SWITCH)))
 		steps |= STEP_STOP;
 	/* confluent on its own needs the member's port, and opens the consoles of its nodes */
 	if (!f->moved || (returns && !f->withdrawn))

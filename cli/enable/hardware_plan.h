@@ -4,6 +4,8 @@
  * `enable` has three phases. First confluent is fed: it runs with a folder in memory, and its own files are not in use.
  * Then its database is imported. Only then it becomes a follower, because its first load replaces that database.
  *
+ * `disable` gives confluent the present database. The one from before `enable` returns only if that command has not finished.
+ *
  * A step is left out if its result is there already, so a command that was interrupted is completed by repeating it.
  */
 #ifndef CLI_HARDWARE_PLAN_H
@@ -39,6 +41,7 @@ struct hardware_facts {
 	bool guard, bridge; /* these run */
 	bool elsewhere; /* the agent expects the program at another socket than the drop-in gives it */
 	const char *hidden; /* hardware_settings_hidden() */
+	bool enabling;	    /* the first `enable` has not finished */
 	/* The agent and its folder. */
 	bool shared;	/* paths.config_dir is another name of confluent's folder */
 	bool moved;	/* its files have left confluent's folder */
@@ -51,6 +54,7 @@ struct hardware_facts {
 	bool database; /* cfg/ has one */
 	bool archived, edited, prepared;
 	bool loaded; /* cfg/ has a list of members */
+	bool next;   /* an interrupted `disable` has made the present database */
 	/* Why confluent can't follow. */
 	bool feed;	    /* the command asks for feeding */
 	bool no_tool;	    /* there is no confluentdbutil */
@@ -83,6 +87,9 @@ enum hardware_step {
 	STEP_LOAD = 1 << 14,	  /* start confluent, and wait until it has the database */
 	STEP_UNFOLLOW = 1 << 15,  /* undo the last four */
 	STEP_NO_IMPORT = 1 << 16, /* say that the database is not imported again */
+	STEP_EXPORT = 1 << 17,	  /* make the present database, beside the one that is in use */
+	STEP_SWITCH =
+		1 << 18, /* as STEP_UNFOLLOW, but with that database in place of the archive */
 };
 
 /* True: this version of confluent is older than any that can follow. NULL: it is unknown. */
@@ -94,6 +101,8 @@ bool hardware_plan_imports_nodes(const struct hardware_facts *f);
 bool hardware_plan_imports_users(const struct hardware_facts *f);
 /* The steps of the second and third phase. An agent that does not run yet is not known to wait. */
 unsigned hardware_plan_rest(const struct hardware_facts *f);
+/* True: `enable` takes a confluent that has been on its own. */
+bool hardware_plan_begins(const struct hardware_facts *f);
 /* True: `disable` lets confluent run on its own. */
 bool hardware_plan_returns(const struct hardware_facts *f);
 /* Set *ret_steps, 0 if there is nothing to do. An error says why it can't be done, and what to do. */

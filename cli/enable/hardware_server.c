@@ -6,10 +6,12 @@
 #include <grp.h>
 #include <libgen.h>
 #include <pwd.h>
+#include <sched.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,7 +28,6 @@
 #define DROPIN_MAX     ((size_t)64 << 10)
 #define DROPIN	       "collective.conf"
 #define DROPIN_LEFT    "collective.conf.leaving" /* systemd reads no such name */
-#define PENDING	       "collective.conf.importing"
 #define FED_ONLY       "# mode: fed\n" /* the agent then does not suggest repeating `enable` */
 #define RAN	       "# Before that, confluent was running on its own.\n"
 
@@ -54,6 +55,22 @@ char *server_find(const char *name, const char *folder)
 	return NULL;
 }
 
+/* Who runs a program, and where. */
+struct server_child {
+	const struct server_user *user;			/* NULL: this process's */
+	int (*enter)(const void *arg, struct err *err); /* NULL: it keeps this process's mounts */
+	const void *arg;
+};
+
+static const struct server_child as_root;
+
+static int server_enter(const struct server_child *child, struct err *err)
+{
+	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+		return err_errno(err, -errno, "cannot create a mount namespace");
+	return child->enter(child->arg, err);
+}
+
 /* In the child; returns only after an error. Another user gets a session of its own, without root's terminal. */
 static void server_exec(const struct server_user *user, const char *const words[], int in, int out)
 {
@@ -73,7 +90,7 @@ static void server_exec(const struct server_user *user, const char *const words[
 }
 
 /* Starts the program with its output, errors included, in a pipe. Returns the read end. */
-static int server_spawn(const struct server_user *user, const char *const words[], int in,
+static int server_spawn(const struct server_child *child, const char *const words[], int in,
 	pid_t *ret, struct err *err)
 {
 	int ends[2], rc;
@@ -82,8 +99,13 @@ static int server_spawn(const struct server_user *user, const char *const words[
 		return err_errno(err, -errno, "cannot run %s", words[0]);
 	*ret = fork();
 	if (*ret == 0) {
-		server_exec(user, words, in, ends[1]);
-		dprintf(ends[1], "cannot run %s: %s", words[0], strerror(errno));
+		struct err why = {""};
+
+		if (!child->enter || server_enter(child, &why) == 0) {
+			server_exec(child->user, words, in, ends[1]);
+			err_errno(&why, -errno, "cannot run %s", words[0]);
+		}
+		dprintf(ends[1], "%s", why.text);
 		_exit(127);
 	}
 	rc = *ret < 0 ? err_errno(err, -errno, "cannot run %s", words[0]) : ends[0];
@@ -93,15 +115,14 @@ static int server_spawn(const struct server_user *user, const char *const words[
 	return rc;
 }
 
-/* Returns the exit status of the program; said: what it has printed. user NULL: this process's. in: its
- * standard input; -1: none. */
-static int server_run(const struct server_user *user, const char *const words[], int in,
+/* Returns the exit status of the program; said: what it has printed. in: its standard input; -1: none. */
+static int server_run(const struct server_child *child, const char *const words[], int in,
 	struct buf *said, struct err *err)
 {
 	char piece[4096];
 	ssize_t n;
 	pid_t pid = 0;
-	int status = 0, fd = server_spawn(user, words, in, &pid, err);
+	int status = 0, fd = server_spawn(child, words, in, &pid, err);
 
 	if (fd < 0)
 		return fd;
@@ -116,13 +137,13 @@ static int server_run(const struct server_user *user, const char *const words[],
 }
 
 /* server_run(), for which a status other than 0 is an error. */
-static int server_check(const struct server_user *user, const char *const words[], int in,
+static int server_check(const struct server_child *child, const char *const words[], int in,
 	struct buf *said, struct err *err)
 {
 	CLEANUP(buf_done) struct buf command = BUF_INIT(SAID_MAX);
 	CLEANUP(freep) char *line = NULL;
 	size_t len;
-	int rc = server_run(user, words, in, said, err);
+	int rc = server_run(child, words, in, said, err);
 
 	if (rc <= 0)
 		return rc;
@@ -140,11 +161,18 @@ static int server_check(const struct server_user *user, const char *const words[
 		*line ? line : "it failed without a message");
 }
 
-int server_do_as(const struct server_user *user, const char *const words[], struct err *err)
+int server_do_apart(const struct server_user *user, int (*enter)(const void *arg, struct err *err),
+	const void *arg, const char *const words[], struct err *err)
 {
 	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
+	const struct server_child child = {user, enter, arg};
 
-	return server_check(user, words, -1, &said, err);
+	return server_check(&child, words, -1, &said, err);
+}
+
+int server_do_as(const struct server_user *user, const char *const words[], struct err *err)
+{
+	return server_do_apart(user, NULL, NULL, words, err);
 }
 
 int server_do(const char *const words[], struct err *err)
@@ -161,7 +189,7 @@ static int server_run_agent(
 	CLEANUP(freep) char *found = server_find("collectived", self ? dirname(self) : "");
 	const char *const words[] = {
 		found ? found : SBINDIR "/collectived", option, config ? "-c" : NULL, config, NULL};
-	int rc = server_check(NULL, words, in, &said, err);
+	int rc = server_check(&as_root, words, in, &said, err);
 
 	if (rc == 0 && ret)
 		rc = json_parse(buf_cstr(&said), said.len, ret, err);
@@ -252,8 +280,8 @@ enum hardware_unit server_parse_unit(const char *text)
 int server_unit(const char *unit, enum hardware_unit *ret, struct err *err)
 {
 	CLEANUP(buf_done) struct buf said = BUF_INIT(SAID_MAX);
-	int rc = server_run(
-		NULL, SYSTEMCTL("show", "--property=LoadState,ActiveState", unit), -1, &said, err);
+	int rc = server_run(&as_root, SYSTEMCTL("show", "--property=LoadState,ActiveState", unit),
+		-1, &said, err);
 
 	if (rc > 0)
 		rc = err_set(err, -EIO, "systemctl does not report the state of %s: %s", unit,
@@ -270,7 +298,7 @@ int server_unit_user(const char *unit, struct server_user *ret, struct err *err)
 	const struct passwd *user;
 	const char *value;
 	uint64_t uid;
-	int rc = server_check(NULL, SYSTEMCTL("show", "--property=User", unit), -1, &said, err);
+	int rc = server_check(&as_root, SYSTEMCTL("show", "--property=User", unit), -1, &said, err);
 
 	*ret = (struct server_user){0};
 	value = strstr(buf_cstr(&said), "User=");
@@ -371,8 +399,11 @@ int server_retire_dropin(const struct server_paths *paths, struct err *err)
 int server_remove_dropin(const struct server_paths *paths, struct err *err)
 {
 	CLEANUP(freep) char *left = file_join(paths->folder, DROPIN_LEFT);
-	int rc = server_set_import_pending(paths, false, err);
+	static const char *const notes[] = {SERVER_IMPORTING, SERVER_ENABLING, SERVER_ROLES};
+	int rc = 0;
 
+	for (size_t i = 0; i < ARRAY_SIZE(notes) && rc == 0; i++)
+		rc = server_set_note(paths, notes[i], false, err);
 	if (rc == 0)
 		rc = file_remove(left, err);
 	/* others may have drop-ins there */
@@ -382,19 +413,19 @@ int server_remove_dropin(const struct server_paths *paths, struct err *err)
 	return rc;
 }
 
-bool server_import_pending(const struct server_paths *paths)
+bool server_has_note(const struct server_paths *paths, const char *note)
 {
-	CLEANUP(freep) char *path = file_join(paths->folder, PENDING);
+	CLEANUP(freep) char *path = file_join(paths->folder, note);
 
 	return file_exists(path);
 }
 
-int server_set_import_pending(const struct server_paths *paths, bool pending, struct err *err)
+int server_set_note(const struct server_paths *paths, const char *note, bool set, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(paths->folder, PENDING);
-	int rc = pending ? file_make_folder(paths->folder, 0755, err) : file_remove(path, err);
+	CLEANUP(freep) char *path = file_join(paths->folder, note);
+	int rc = set ? file_make_folder(paths->folder, 0755, err) : file_remove(path, err);
 
-	return rc == 0 && pending ? file_replace(path, "", 0, 0644, err) : rc;
+	return rc == 0 && set ? file_replace(path, "", 0, 0644, err) : rc;
 }
 
 /* ---- sockets ---- */

@@ -19,6 +19,11 @@
 #define SERVER_GUARD	 "collectived-guard.service"
 #define SERVER_BRIDGE	 "collectived-bridge.service"
 
+/* Files beside the drop-in, which are removed with it. Systemd reads no such names. */
+#define SERVER_IMPORTING "collective.conf.importing" /* confluent's nodes are yet to be imported */
+#define SERVER_ENABLING	 "collective.conf.enabling"  /* the first `enable` has not finished */
+#define SERVER_ROLES	 "collective.conf.roles"     /* cli/enable/hardware_present.h */
+
 /* Where the drop-in is put, and the files that it is a copy of. */
 struct server_paths {
 	const char *folder; /* of the drop-ins of confluent's unit */
@@ -43,6 +48,9 @@ int server_agent_try(const char *option, const json *input, json **ret, struct e
 int server_do(const char *const words[], struct err *err) MUST_CHECK;
 int server_do_as(
 	const struct server_user *user, const char *const words[], struct err *err) MUST_CHECK;
+/* The same in a mount namespace of its own, which `enter` arranges as root. */
+int server_do_apart(const struct server_user *user, int (*enter)(const void *arg, struct err *err),
+	const void *arg, const char *const words[], struct err *err) MUST_CHECK;
 /* Calls fn with the rights of that user. */
 int server_act_as(const struct server_user *user, int (*fn)(void *arg, struct err *err), void *arg,
 	struct err *err) MUST_CHECK;
@@ -66,10 +74,10 @@ int server_check_dropin(
 /* Removes it in two steps, with a start of confluent between them: an interrupted `disable` still knows `ran`. */
 int server_retire_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
 int server_remove_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
-/* A note beside the drop-in: the nodes in confluent's database are yet to be imported. */
-bool server_import_pending(const struct server_paths *paths);
-int server_set_import_pending(
-	const struct server_paths *paths, bool pending, struct err *err) MUST_CHECK;
+/* note: SERVER_IMPORTING or SERVER_ENABLING. */
+bool server_has_note(const struct server_paths *paths, const char *note);
+int server_set_note(
+	const struct server_paths *paths, const char *note, bool set, struct err *err) MUST_CHECK;
 
 /* What answers at a socket in confluent's protocol. */
 enum server_answer { SERVER_NOBODY, SERVER_IS_CONFLUENT, SERVER_IS_OTHER };

@@ -107,7 +107,9 @@ static void state_read_files(struct hardware_state *state)
 	f->edited = hardware_folder_edited(confluent);
 	f->prepared = hardware_folder_prepared(confluent);
 	f->loaded = f->archived && hardware_folder_has(confluent, "collective");
-	f->pending = server_import_pending(&server_paths);
+	f->next = hardware_folder_has_next(confluent);
+	f->pending = server_has_note(&server_paths, SERVER_IMPORTING);
+	f->enabling = server_has_note(&server_paths, SERVER_ENABLING);
 	f->saved = file_exists(HARDWARE_SAVED "/main.json");
 	state->tool = server_find("confluentdbutil", HARDWARE_PROGRAMS);
 	f->no_tool = !state->tool;

@@ -11,6 +11,7 @@
 #include "cli/backup/restore_files.h"
 #include "cli/backup/restore_upload.h"
 #include "cli/enable/hardware_inherited.h"
+#include "cli/enable/hardware_present.h"
 #include "cli/enable/hardware_read.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/frame/commands.h"
@@ -52,7 +53,7 @@ static int step_read(struct hardware_state *state, struct err *err)
 {
 	struct hardware_read read;
 
-	return state->tool ? server_set_import_pending(&server_paths, true, err)
+	return state->tool ? server_set_note(&server_paths, SERVER_IMPORTING, true, err)
 			   : hardware_read(state->call->socket, HARDWARE_SAVED, NULL, &read, err);
 }
 
@@ -90,8 +91,8 @@ static int step_take_files(struct hardware_state *state, struct err *err)
 	return steps_set_files(state, false, err);
 }
 
-/* The master key is renamed before the archive returns: with it the agent would have confluent load again. */
-static int step_unfollow(struct hardware_state *state, struct err *err)
+/* The master key is renamed before the database changes: with it the agent would have confluent load again. */
+static int steps_end_following(const struct hardware_state *state, struct err *err)
 {
 	CLEANUP(freep) char *key = file_join(state->folder, HARDWARE_MASTER_KEY);
 	CLEANUP(freep) char *former = file_join(state->folder, HARDWARE_FORMER_KEY);
@@ -100,8 +101,13 @@ static int step_unfollow(struct hardware_state *state, struct err *err)
 
 	if (rc == 0 && unit != UNIT_MISSING)
 		rc = server_do(SYSTEMCTL("disable", "--now", SERVER_BRIDGE), err);
-	if (rc == 0)
-		rc = file_rename(key, former, err);
+	return rc == 0 ? file_rename(key, former, err) : rc;
+}
+
+static int step_unfollow(struct hardware_state *state, struct err *err)
+{
+	int rc = steps_end_following(state, err);
+
 	return rc == 0 ? hardware_folder_restore(&state->confluent, err) : rc;
 }
 
@@ -351,6 +357,27 @@ int hardware_check_steps(unsigned steps, const struct hardware_state *state)
 
 /* ---- disable ---- */
 
+/* Confluent has been stopped, so no node reports an installation to it after the export. A failure takes that back. */
+static int step_export(struct hardware_state *state, struct err *err)
+{
+	struct err why = {""};
+	int rc = hardware_present_make(state, err);
+
+	if (rc == 0)
+		return 0;
+	if (state->facts.unit == UNIT_RUNNING &&
+		server_do(SYSTEMCTL("start", SERVER_CONFLUENT), &why) < 0)
+		output_line(state->call->err, "%s", why.text);
+	return err_wrap(err, rc, HARDWARE_NO_PRESENT);
+}
+
+static int step_switch(struct hardware_state *state, struct err *err)
+{
+	int rc = steps_end_following(state, err);
+
+	return rc == 0 ? hardware_folder_switch(&state->confluent, err) : rc;
+}
+
 static int step_unguard(struct hardware_state *state UNUSED, struct err *err)
 {
 	enum hardware_unit unit;
@@ -393,6 +420,8 @@ static int step_return_agent(struct hardware_state *state UNUSED, struct err *er
 
 const struct hardware_action hardware_disable_actions[] = {
 	{STEP_STOP, "stop", "stop confluent", step_stop},
+	{STEP_EXPORT, "export", "make a database of the present nodes, groups, users and secrets",
+		step_export},
 	{STEP_UNGUARD, "unguard", "disable the guard", step_unguard},
 	{STEP_STOP_AGENT, "stop-agent", "stop the agent", step_stop_agent},
 	{STEP_FILES, "files", "suspend this server's membership, whose port confluent needs",
@@ -400,6 +429,10 @@ const struct hardware_action hardware_disable_actions[] = {
 	{STEP_UNFOLLOW, "unfollow",
 		"disable the bridge, and give confluent its former database and service.cfg back",
 		step_unfollow},
+	{STEP_SWITCH, "switch",
+		"give confluent that database and its service.cfg, and keep its former database "
+		"as " CONFLUENT_ARCHIVE ".N",
+		step_switch},
 	{STEP_DROPIN, "drop-in", "remove the drop-in", step_remove_dropin},
 	{STEP_START, "start", "start confluent on its own", step_start_alone},
 	{STEP_START_AGENT, "start-agent",

@@ -26,6 +26,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_seal.c \
 	%D%/plan_undo.c \
 	%D%/plan_unit.c \
+	%D%/standalone.c %D%/standalone.h \
 	%D%/undo.c %D%/undo.h \
 	%D%/undo_decide.c \
 	%D%/undo_object.h

@@ -3,13 +3,16 @@
  * files of a backup from that.
  *
  *     {"operation":"dump","redact":false,"keys":"password"|"unencrypted"|"confluent"|"none","password":TEXT,
- *      "without_quorum":false,"parts":false,"nodes":[NAME,…]|null}
+ *      "without_quorum":false,"parts":false,"nodes":[NAME,…]|null,"standalone":false,"cryptkey":TEXT}
  *     {"begin":{"revision":R,"members":{…},"keys":{…}|null}}
  *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
  *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
  *     {"part":{…}}                                            with "parts": attributes of the next entry, if it is large
  *     {"usergroup":NAME,"entry":{…}} {"user":NAME,"entry":{…}}
- *     {"end":{"revision":R,"odd":N,"uuid":TEXT|null}}
+ *     {"end":{"revision":R,"odd":N,"uuid":TEXT|null,"notes":[TEXT,…]}}
+ *
+ * "standalone" is for `hardware disable`: the nodes are changed as plan/standalone.h decides, and "notes" says how. "cryptkey"
+ * is the master key of a confluent that is fed, which the agent does not have.
  *
  * The happy path: the keys are encrypted with the password, on the worker thread. Then all objects are sent, in
  * slices of a few milliseconds and as fast as the client reads. The database may change meanwhile. So all objects
@@ -32,10 +35,12 @@
 #include "accounts/accounts.h"
 #include "api/server.h"
 #include "backup/dump_entry.h"
+#include "backup/profiles.h"
 #include "base/b64.h"
 #include "base/bitset.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
@@ -53,6 +58,7 @@
 #include "member/member.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "plan/standalone.h"
 #include "trust/confluent_keys.h"
 #include "trust/hashed.h"
 #include "trust/keyset.h"
@@ -86,8 +92,8 @@ struct locking {
 
 /* The texts point into the message. */
 struct dump_options {
-	bool redact, without_quorum, parts;
-	const char *keys, *password;
+	bool redact, without_quorum, parts, standalone;
+	const char *keys, *password, *cryptkey;
 	const json *nodes; /* the only ones that are sent; NULL: all */
 };
 
@@ -130,6 +136,10 @@ static int MUST_CHECK dump_options_parse(
 		rc = json_str_or(message, "keys", "none", &ret->keys, err);
 	if (rc == 0)
 		rc = json_str_or(message, "password", NULL, &ret->password, err);
+	if (rc == 0)
+		rc = json_bool_or(message, "standalone", false, &ret->standalone, err);
+	if (rc == 0)
+		rc = json_str_or(message, "cryptkey", NULL, &ret->cryptkey, err);
 	if (rc < 0)
 		return rc;
 	if (!text_eq(ret->keys, "none") && !text_eq(ret->keys, "unencrypted") &&
@@ -139,6 +149,9 @@ static int MUST_CHECK dump_options_parse(
 	if (text_eq(ret->keys, "password") != (ret->password != NULL))
 		return err_set(
 			err, -EINVAL, "'password' and \"keys\":\"password\" must be used together");
+	if ((ret->standalone || ret->cryptkey) && !text_eq(ret->keys, "confluent"))
+		return err_set(
+			err, -EINVAL, "'standalone' and 'cryptkey' need \"keys\":\"confluent\"");
 	ret->nodes = json_at(message, "nodes");
 	if (ret->nodes && !json_is_array(ret->nodes))
 		return err_set(err, -EINVAL, "'nodes' must be a list of names");
@@ -183,8 +196,14 @@ static int dump_confluent_keys(struct dump *dump, struct err *err)
 {
 	const struct conf *conf = dump->cmd->env->rt->conf;
 	CLEANUP(secret_freep) char *key = NULL;
-	int rc = master_key(conf, &key, err);
+	int rc;
 
+	if (dump->options.cryptkey) {
+		dump->confluent_key = xstrdup(dump->options.cryptkey);
+		rc = confluent_keys_unlock(dump->confluent_key, NULL, NULL, &dump->confluent, NULL);
+		return rc < 0 ? err_set(err, rc, "'cryptkey' is not an unencrypted master key") : 0;
+	}
+	rc = master_key(conf, &key, err);
 	if (rc < 0)
 		return rc;
 	dump->confluent_key = xasprintf("*unencrypted:%s", key);
@@ -241,6 +260,59 @@ static int MUST_CHECK dump_confluent_convert(
 	json_free(*entry);
 	*entry = TAKE(converted);
 	return 0;
+}
+
+/* ---- a confluent that leaves ---- */
+
+/* Returns NULL for any other dump. `members` must outlive the result. */
+static struct standalone *dump_standalone_new(
+	const struct dump *dump, const struct db *db, const char *members[ROSTER_MAX])
+{
+	const struct command_env *env = dump->cmd->env;
+	struct standalone_config config = {.self = env->rt->identity->name,
+		.members = members,
+		.stale = dump->old,
+		.is_diskless = profiles_is_diskless,
+		.arg = env};
+
+	if (!dump->options.standalone)
+		return NULL;
+	config.n_members = command_members(dump->cmd, members);
+	return standalone_new(db, &config);
+}
+
+/* The changes may depend on a group, which the node's own fingerprint does not cover. */
+static uint64_t changes_fingerprint(const struct standalone_change *changes, size_t n)
+{
+	static const struct hash_key key = {1, 2};
+	uint64_t fingerprint = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		CLEANUP(freep)
+		char *text = xasprintf(
+			"%s=%s", changes[i].attribute, changes[i].value ? changes[i].value : "-");
+
+		fingerprint += hash_bytes(&key, text, strlen(text));
+	}
+	return fingerprint;
+}
+
+static void changes_apply(const struct standalone_change *changes, size_t n, json *entry)
+{
+	for (size_t i = 0; i < n; i++) {
+		const char *attribute = changes[i].attribute;
+		const char *form = text_starts(attribute, "secret.") ? "cryptvalue" : "value";
+
+		json_remove(entry, attribute);
+		if (changes[i].value)
+			json_set(entry, attribute,
+				json_new_object_with(form, json_new_str(changes[i].value)));
+	}
+}
+
+static void dump_on_note(const char *line, void *arg)
+{
+	json_add_str(arg, line);
 }
 
 /* ---- the dump ---- */
@@ -329,8 +401,8 @@ static void dump_send_part(struct dump *dump)
 
 /* Sends the object of this number, if it has changed since it was sent. If the number belonged to another object that
  * does not exist any more, sends its deletion. */
-static int dump_object(
-	struct dump *dump, const struct db *db, uint32_t number, bool exists, struct err *err)
+static int dump_object(struct dump *dump, const struct db *db, struct standalone *standalone,
+	uint32_t number, bool exists, struct err *err)
 {
 	bool node = dump->in_nodes;
 	struct sent *sent = sent_at(node ? &dump->nodes : &dump->groups, number);
@@ -338,10 +410,15 @@ static int dump_object(
 			   : node  ? db_node_name(db, number)
 				   : db_group_name(db, number);
 	uint64_t fingerprint = exists ? dump_entry_fingerprint(db, node, name, number) : 0;
-	size_t bytes;
+	struct standalone_change changes[STANDALONE_CHANGES_MAX];
+	size_t bytes, n_changes = 0;
 	uint32_t other;
 	CLEANUP(json_freep) json *entry = NULL;
 
+	if (standalone && node && exists) {
+		n_changes = standalone_node(standalone, number, changes);
+		fingerprint += changes_fingerprint(changes, n_changes);
+	}
 	if (exists && sent->name && sent->fingerprint == fingerprint && text_eq(sent->name, name))
 		return 0;
 	if (sent->name && !text_eq(sent->name, name) &&
@@ -357,6 +434,8 @@ static int dump_object(
 		return err_set(err, -EMSGSIZE,
 			"%s %s holds more than the %zu MiB that this client can accept",
 			node ? "node" : "group", name, ENTRY_MAX >> 20);
+	if (n_changes > 0)
+		changes_apply(changes, n_changes, entry);
 	if (dump->confluent && dump_confluent_convert(dump, node, name, &entry, err) < 0)
 		return -EIO;
 	sent->name = xstrdup(name);
@@ -418,7 +497,13 @@ static void dump_finish(struct dump *dump, const struct db *db)
 	size_t unreadable;
 	CLEANUP(json_wipep)
 	json *view = accounts_view(database_accounts(cmd->env->database), &unreadable);
+	const char *members[ROSTER_MAX];
+	CLEANUP(standalone_freep)
+	struct standalone *standalone = dump_standalone_new(dump, db, members);
 
+	if (standalone)
+		standalone_each_note(
+			standalone, dump_on_note, json_set(end, "notes", json_new_array()));
 	dump_accounts(dump, view, ACCOUNT_GROUP);
 	dump_accounts(dump, view, ACCOUNT_USER);
 	json_set_i64(end, "revision", db_revision(db));
@@ -489,6 +574,9 @@ static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 {
 	struct loop *loop = dump->cmd->env->rt->loop;
 	usec_t until = loop_now(loop) + COMMAND_SLICE;
+	const char *members[ROSTER_MAX];
+	CLEANUP(standalone_freep)
+	struct standalone *standalone = dump_standalone_new(dump, db, members);
 
 	dump_find_objects(dump, db);
 	while (loop_now(loop) < until) {
@@ -507,7 +595,7 @@ static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 				return 0;
 			continue;
 		}
-		rc = dump_object(dump, db, number, exists, err);
+		rc = dump_object(dump, db, standalone, number, exists, err);
 		if (rc < 0)
 			return rc;
 		dump->at = number + 1;
@@ -615,6 +703,13 @@ static int dump_lock_keys(struct dump *dump, const char *password, struct err *e
 
 /* ---- the command ---- */
 
+static void dump_on_profiles(struct command *cmd)
+{
+	struct dump *dump = cmd->work;
+
+	dump_begin(dump, dump->confluent_key);
+}
+
 static void dump_go(struct command *cmd)
 {
 	const struct command_env *env = cmd->env;
@@ -644,6 +739,8 @@ static void dump_go(struct command *cmd)
 		rc = dump_lock_keys(dump, options->password, &err);
 	if (rc < 0)
 		command_fail(cmd, err.text);
+	else if (options->standalone)
+		profiles_await(cmd, dump_on_profiles);
 	else if (!dump->job)
 		dump_begin(dump, dump->confluent_key);
 }

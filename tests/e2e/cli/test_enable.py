@@ -6,10 +6,12 @@ import json
 import pytest
 
 from harness.base.wait import holds_for, wait_until
-from harness.machines.standin_machine import BEHIND, HOME, interrupted
+from harness.machines.standin_machine import BEHIND, DBUTIL, HOME, interrupted
 from harness.machines.standin_machine import make_machine  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.slow
+
+TOOL = "/opt/confluent/bin/confluentdbutil"
 
 
 @pytest.fixture(name="server")
@@ -54,11 +56,15 @@ def test_confluent_and_the_agent_share_a_server(server):
     # confluent has its place again, and the collective keeps what it has
     deadline = "/run/collectived/guard.sock.deadline"
     assert server.has(deadline)
-    said = server.run("collective", "hardware", "disable", "--yes")
-    assert "on its own again" in said and "stay in the collective" in said
+    rc, _, said = server.ask("collective", "hardware", "disable", "--yes")
+    assert rc == 1 and "there is no confluentdbutil" in said and server.version(BEHIND) == "stand-in"
+    former = server.files_in("cfg")
+    server.write(TOOL, DBUTIL, "0755")
+    assert "with the present database" in server.run("collective", "hardware", "disable", "--yes")
+    server.run("rm", TOOL)
     assert not server.has(deadline), "the next guard would end the next confluent"
     assert server.nodes(HOME) == ["n1/", "n2/"]
-    assert server.own_files() == before
+    assert server.files_in("cfg.before-collective.1") == former
     assert not server.has("/etc/systemd/system/confluent.service.d")
     assert server.run("systemctl", "is-active", "collectived") == "active\n"
     assert "nothing to do" in server.run("collective", "hardware", "disable", "--yes")
@@ -83,9 +89,11 @@ def test_secrets_are_not_lost_silently(server):
     assert server.version(HOME) == "stand-in"
     server.run("collective", "hardware", "enable", "--yes", "--without-secrets")
     assert server.version(BEHIND) == "stand-in"
-    # a package that is removed leaves confluent as it was
+    # a package that is removed leaves confluent with the present nodes
+    server.run("nodedefine", "n3")
+    server.write(TOOL, DBUTIL, "0755")
     server.run("dpkg", "--remove", "collective")
-    assert server.nodes(HOME) == ["n1/", "n2/"]
+    assert server.nodes(HOME) == ["n1/", "n2/", "n3/"]
 
 
 def test_a_former_collective_of_confluent_is_left_alone(server):
@@ -108,8 +116,11 @@ def test_a_former_collective_of_confluent_is_left_alone(server):
     assert server.version(BEHIND) == "stand-in" and server.nodes(BEHIND) == []
     server.found()
     assert json.loads(server.run("collective", "hardware", "enable", "--yes", "--json"))["imported"]["nodes"] == 2
-    server.run("collective", "hardware", "disable", "--yes")
     assert server.own_files() == before
+    former = server.files_in("cfg")
+    server.write(TOOL, DBUTIL, "0755")
+    server.run("collective", "hardware", "disable", "--yes")
+    assert server.files_in("cfg.before-collective.1") == former and not server.has("/etc/confluent/cfg/collective")
 
 
 def test_confluent_is_installed_on_a_member(machine):

@@ -42,8 +42,10 @@ def expect_following(server, nodes=("n1/", "n2/")):
     assert hardware(server, "enable", "--yes")["steps"] == []
 
 
-def expect_standalone(server, before):
-    assert database(server) == before and server.nodes(HOME) == ["n1/", "n2/"]
+def expect_standalone(server, nodes=("n1/", "n2/")):
+    assert server.nodes(HOME) == list(nodes) and server.run("cat", "/etc/confluent/service.cfg") == SETTINGS
+    assert server.run("cat", "/etc/confluent/cfg/globals") == f"{MASTER_KEY} {UUID}"
+    assert server.shell("ls -d /etc/confluent/cfg.next* /run/collective-dump 2>/dev/null || :") == ""
     for path in ("/etc/systemd/system/confluent.service.d", "/etc/collective/confluent-master.key"):
         assert not server.has(path), path
     assert server.ask("systemctl", "is-active", "collectived-bridge")[0] != 0
@@ -74,17 +76,19 @@ def test_confluent_follows_and_returns(server):
     assert [pid(server, unit) == was for unit, was in zip(units, pids)] == [False, True, True]
 
     hardware(server, "disable", "--yes")
-    expect_standalone(server, before)
-    server.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID[:-1]}2")
-    server.run("chown", "confluent", "/etc/confluent/cfg/globals")
+    expect_standalone(server)
     hardware(server, "enable", "--yes")
     server.run("noderemove", "n2")
     server.protocol(HOME, "delete", "/users/alice")
     hardware(server, "disable", "--yes")
+    expect_standalone(server, ["n1/"])
+    server.protocol(HOME, "create", "/nodes", {"name": "n2"})
     assert "not import confluent's database again" in server.run("collective", "hardware", "enable", "--yes")
     assert server.run("nodelist") == "n1\n" and server.protocol(HOME, "retrieve", "/users/") == []
 
     hardware(server, "disable", "--yes")
+    server.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID[:-1]}2")
+    server.run("chown", "confluent", "/etc/confluent/cfg/globals")
     server.shell("install -d -o confluent /srv/dump;"
                  "runuser -u confluent -- /opt/confluent/bin/confluentdbutil -u dump /srv/dump")
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes", "/srv/dump")
@@ -113,6 +117,55 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
     assert hardware(server, "show")["mode"] == "fed"
     assert server.run("cat", "/etc/confluent/service.cfg") == SETTINGS
     wait_until(lambda: hardware(server, "show")["fed"] == 1, "confluent to be fed")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.parametrize("mode", [[], ["--feed"]], ids=["following", "fed"])
+def test_disable_hands_over_the_present_or_changes_nothing(server, mode):
+    def state():
+        return [pid(server, unit) for unit in ("confluent", "collectived-guard")], server.shell(
+            "cd /etc; ls confluent collective systemd/system/confluent.service.d; cat confluent/service.cfg")
+
+    def expect_refusal(text):
+        before = state()
+        for option in ("--dry-run", "--yes"):
+            rc, _, said = server.ask("collective", "hardware", "disable", option)
+            assert rc == 1 and text in said and "nothing was stopped or changed" in said, said
+        assert state() == before and not server.has("/run/collective-dump")
+
+    former = server.files_in("cfg")
+    hardware(server, "enable", "--yes", *mode)
+    server.run("noderemove", "n2")
+    server.run("nodedefine", "n3", "deployment.pendingprofile=alma9", "deployment.apiarmed=once")
+    server.protocol(HOME, "delete", "/users/alice")
+    server.protocol(HOME, "create", "/users/", {"name": "bob", "role": "Monitor"})
+
+    server.run("touch", "/etc/confluent/refuse")
+    expect_refusal("no room for the nodes")
+    server.run("rm", "/etc/confluent/refuse")
+    server.run("systemctl", "stop", "collectived")
+    expect_refusal("systemctl start collectived")
+    server.run("systemctl", "start", "collectived")
+    wait_until(lambda: server.run("nodeattrib", "n1", "location.u=7"), "the agent to write again")
+
+    assert "with the present database" in hardware(server, "disable", "--yes")["status"]
+    expect_standalone(server, ["n1/", "n3/"])
+    nodes = server.protocol(HOME, "retrieve", "/stand-in")[0]
+    assert nodes["n1"]["location.u"] == "7" and nodes["n3"]["deployment.apiarmed"] == "once"
+    assert server.run("cat", "/etc/confluent/cfg/users") == '["bob"]'
+    assert server.files_in("cfg.before-collective.1") == former
+    assert server.run("find", "/etc/confluent", "!", "-user", "confluent") == "/etc/confluent/collective.conf\n"
+
+
+def test_a_failed_enable_returns_to_the_archive(server):
+    before = database(server)
+    server.write("/opt/fails/systemctl", '#!/bin/sh\n'
+                 '[ "$1 $3" != "enable collectived-bridge.service" ] && exec /usr/bin/systemctl "$@"\n', "0755")
+    rc, _, said = server.ask("env", "PATH=/opt/fails:/usr/bin:/usr/sbin", "collective", "hardware", "enable", "--yes")
+    assert rc == 1 and "return to the former state" in said and server.has("/etc/confluent/cfg.before-collective"), said
+    assert "with its former database" in hardware(server, "disable", "--yes")["status"]
+    expect_standalone(server)
+    assert database(server) == before
 
 
 def test_the_dry_run_says_that_confluent_is_too_old_to_follow(server):
@@ -187,11 +240,14 @@ def test_a_database_that_was_imported_with_corrections_is_not_refused_again(serv
 
 @pytest.mark.takes(90)
 def test_interrupted_commands_are_completed_by_repeating_them(server):
-    before = database(server)
+    former = server.files_in("cfg")
     for _ in interrupted(server, "enable"):
         expect_following(server)
         hardware(server, "disable", "--yes")
-        expect_standalone(server, before)
-    for _ in interrupted(server, "disable"):
-        expect_standalone(server, before)
+        expect_standalone(server)
+    server.run("noderename", "n2", "m0")
+    for number in interrupted(server, "disable"):
+        expect_standalone(server, [f"m{number - 1}/", "n1/"])
         hardware(server, "enable", "--yes")
+        server.run("noderename", f"m{number - 1}", f"m{number}")
+    assert server.files_in("cfg.before-collective.1") == former

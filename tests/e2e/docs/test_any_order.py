@@ -208,7 +208,7 @@ class Administrator:
             self.services.hardware("enable", "--yes")
             self.admit(member, server, invite=["-n"], join=["--discard"])
         self.services.hardware("disable", "--yes")
-        assert list(self.services.confluent.nodes()) == ["own"]
+        assert "n1" in self.services.confluent.nodes() and "own" not in self.services.confluent.nodes()
         self.services.hardware("enable", "--yes")
         wait_until(lambda: "n1" in self.services.control("state")["nodes"], "its confluent to have the nodes")
 

@@ -17,6 +17,9 @@ pytestmark = pytest.mark.real_confluent
 
 PAGE = os.path.join(TOP, "docs", "switching.md")
 OWN = "/opt/confluent/bin/collective"
+DISABLE = "collective hardware disable --yes"
+MASTER_KEY = "confluentdbutil -u dump /root/own && cat /root/own/keys.json"
+CONSOLE_LOG = "cat /var/log/confluent/consoles/n3"
 
 ROLES = """allowedbyrole:
   Power:
@@ -58,6 +61,7 @@ CHANGES = [
     ("update", "/nodes/n5/attributes/current", {"id.serial": None}),
     ("update", "/nodegroups/compute/attributes/current", {"location.room": "r{n1+4}"}),
     ("create", "/users/", {"name": "dave", "role": "Monitor"}),
+    ("delete", "/usergroups/watchers"),
 ]
 
 
@@ -121,6 +125,7 @@ class Administrator:
         self.by_name = room.servers
         self.variables = ""
         self.facts = None
+        self.printed = {}
 
     def expect_all_to_work(self):
         """Each server has the database, all power, the console of another's node, and takes a user's password."""
@@ -133,10 +138,27 @@ class Administrator:
             repeat(server, f"echo y | HOME=$(mktemp -d) {remote} nodepower n2", "n2: on")
         together(check, range(len(self.servers)))
 
-    def set_role_again(self):
-        """The export has no role of the site's own."""
-        assert {"role": {"value": "Stub"}} in self.servers[0].request("retrieve", "/users/carol")
-        self.servers[0].request("update", "/users/carol", {"role": "Power"})
+    def take_nodes_back(self, server):
+        """With the line that `disable` has printed there."""
+        line = re.search(r"take them back: (.*)", self.printed[server.name, DISABLE])[1]
+        self.type(f"[root@{server.name}]# {line}")
+
+    def expect_one_to_leave_and_return(self):
+        """The others take the console of n3, and keep it. The second time, the confluent that leaves was fed."""
+        first, _, last = self.servers
+        key = last.type(MASTER_KEY)
+        for mode in (" --feed", ""):
+            self.type(f"[root@mgt3]# {DISABLE}")
+            logged = last.type(CONSOLE_LOG)
+            assert [line for line in set(facts(last)) ^ set(self.facts) if " collective.manager: " not in line] == []
+            assert last.type(MASTER_KEY) == key and not last.type("nodelist collective.manager=mgt3").split()
+            wait_until(lambda: "mgt3" not in first.type("nodeattrib n3 collective.manager"), "n3 to move", every=1)
+            wait_until(lambda: has_console(first, "n3"), "the console of n3", every=1)
+            assert last.type(CONSOLE_LOG) == logged, "mgt3 has had the console, too"
+            self.type(f"[root@mgt3]# collective hardware enable --yes{mode}")
+            repeat(last, "nodeattrib n3-n6 collective.manager=mgt3")
+        repeat(first, "collective status")
+        self.expect_all_to_work()
 
     def type(self, line):
         prompt = re.fullmatch(r"\[root@(\w+)\]# (.*)", line)
@@ -148,6 +170,7 @@ class Administrator:
         else:
             status, out = server.at_prompt(self.variables + line)
             print(f"[root@{server.name}]# {line}\n{out}")
+            self.printed[server.name, line] = out
             assert status == 0 and (" | diff " not in line or not out), out
         return line
 
@@ -156,9 +179,9 @@ class Administrator:
         found, joined = [], 1
         actions = {
             "Install the agent": lambda: [server.install_agent() for server in self.servers],
-            "Let the others join": self.set_role_again,
+            "Take them back": lambda: self.take_nodes_back(self.servers[0]),
             "When power and consoles work": self.expect_all_to_work,
-            "Remove the package": lambda: [server.remove_agent() for server in self.servers]}
+            "remove the package": lambda: [server.remove_agent() for server in self.servers]}
         for text, lines in steps(heading):
             for phrase in filter(text.__contains__, actions):
                 actions[phrase]()
@@ -208,7 +231,7 @@ def set_up(room):
         first.request("update", f"/nodes/n{number}/attributes/current", {"hardwaremanagement.manager": room.bmc()})
 
 
-@pytest.mark.takes(120)
+@pytest.mark.takes(180)
 def test_a_site_switches_and_returns_with_all_that_it_had(room):
     set_up(room)
     administrator = Administrator(room)
@@ -234,9 +257,10 @@ def test_a_site_switches_and_returns_with_all_that_it_had(room):
         first.request(*request)
     before, administrator.facts = administrator.facts, facts(first)
     assert administrator.facts != before
+    administrator.expect_one_to_leave_and_return()
 
     assert administrator.follow("Back to confluent's own collective mode") == [
-        "Let the others join", "When power and consoles work", "Remove the package"]
+        "Take them back", "When power and consoles work", "remove the package"]
     for server in administrator.servers:
         assert server.type("command -v collective") == OWN + "\n"
         wait_active(server, 3)

@@ -288,9 +288,13 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
     assert mgt1.request("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
     assert services.hardware("enable", "--yes")["steps"] == []
 
-    assert "on its own again" in services.hardware("disable", "--yes")["status"]
-    assert services.confluent.nodes() == enabled["nodes"]
-    assert archived.items() <= files_below(mgt1.config_dir).items()
+    former = files_below(mgt1.path("cfg"))
+    mgt1.run("noderemove n1")
+    present = mgt1.run("nodelist").split()
+    services.install_dbutil()
+    assert "with the present database" in services.hardware("disable", "--yes")["status"]
+    assert sorted(services.confluent.nodes()) == sorted(present)
+    assert files_below(mgt1.path("cfg.before-collective.1")) == former
     assert not os.listdir(services.units)
 
 
@@ -325,7 +329,11 @@ def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_si
     assert services.control("state")["uuid"] == UUID
     assert services.hardware("enable", "--yes")["steps"] == []
 
-    assert "on its own again" in services.hardware("disable", "--yes")["status"]
-    assert services.confluent.nodes() == enabled["nodes"]
+    former = files_below(mgt1.path("cfg.before-collective"))
+    present = mgt1.run("nodelist").split()
+    assert "with the present database" in services.hardware("disable", "--yes")["status"]
+    nodes = services.confluent.nodes()
+    assert sorted(nodes) == sorted(present) and nodes["n2"]["info.note"] == "of confluent"
+    assert files_below(mgt1.path("cfg.before-collective.1")) == former
     assert pathlib.Path(mgt1.path("service.cfg")).read_text("ascii") == "[http]\nbindport = 4006\n"
     assert not os.listdir(services.units)

@@ -40,6 +40,7 @@
 		 .leads = true
 #define FOLLOWING FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, .loaded = true
 #define RETURNS	  (LEAVES | STEP_STOP | RESTARTS | STEP_FILES | STEP_START)
+#define PRESENT	  (RETURNS | STEP_EXPORT | STEP_SWITCH)
 
 /* What is found, and what follows: steps, or an error with this text. */
 static const struct {
@@ -48,6 +49,7 @@ static const struct {
 	unsigned enable;
 	const char *refused;
 	unsigned disable;
+	const char *disable_refused;
 } found[] = {
 	{"a user", {.systemd = true, .unit = UNIT_RUNNING}, 0, "only root", 0},
 	{"no systemd", {.root = true}, 0, "does not run systemd", 0},
@@ -75,29 +77,29 @@ static const struct {
 			.dropin = DROPIN_FED, .ran = true},
 		SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL,
 		LEAVES | RESTARTS | STEP_FILES | STEP_START},
-	{"the same, interrupted after the master key", {FED, .member = true, .key = true},
+	{"the same, interrupted after the master key",
+		{FED, .member = true, .key = true, .enabling = true},
 		STEP_FOLLOW | STEP_BRIDGE | STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
 	{"the same, interrupted before the load",
-		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true}, STEP_LOAD, NULL,
-		RETURNS | STEP_UNFOLLOW},
-	{"a follower", {FOLLOWING}, 0, NULL, RETURNS | STEP_UNFOLLOW},
+		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, .enabling = true},
+		STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
+	{"a follower", {FOLLOWING}, 0, NULL, PRESENT},
 	{"a follower whose certificate is gone",
 		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .loaded = true}, STEP_FOLLOW | STEP_LOAD,
-		NULL, RETURNS | STEP_UNFOLLOW},
+		NULL, PRESENT},
 	{"a follower with a drop-in of another release",
 		{FOLLOWER, .dropin = DROPIN_OTHER, .prepared = true, .loaded = true},
-		STEP_FOLLOW | STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
+		STEP_FOLLOW | STEP_LOAD, NULL, PRESENT},
 	{"a follower that is to be fed", {FOLLOWING, .feed = true},
-		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, RETURNS | STEP_UNFOLLOW},
+		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, PRESENT},
 	{"a follower that has got a new protocol", {FOLLOWING, .other_version = true},
-		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, RETURNS | STEP_UNFOLLOW},
+		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, PRESENT},
 	{"a confluent that is too old", {OWN, .too_old = true},
 		STEP_READ | SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT, NULL, 0},
-	{"the same, which follows already", {FOLLOWING, .too_old = true}, 0, NULL,
-		RETURNS | STEP_UNFOLLOW},
-	{"enabled by 0.2.0", {FED, .member = true}, STEP_IMPORT | FOLLOWS, NULL, RETURNS},
-	{"the same, to stay fed", {FED, .member = true, .feed = true}, 0, NULL, RETURNS},
-	{"the same, on another port", {FED, .member = true, .other_port = true}, 0, NULL, RETURNS},
+	{"the same, which follows already", {FOLLOWING, .too_old = true}, 0, NULL, PRESENT},
+	{"enabled by 0.2.0", {FED, .member = true}, STEP_IMPORT | FOLLOWS, NULL, PRESENT},
+	{"the same, to stay fed", {FED, .member = true, .feed = true}, 0, NULL, PRESENT},
+	{"the same, on another port", {FED, .member = true, .other_port = true}, 0, NULL, PRESENT},
 	{"the same, whose agent still is of 0.2.0",
 		{.root = true,
 			.systemd = true,
@@ -127,12 +129,12 @@ static const struct {
 		{OWN, .member = true, .withdrawn = true, .imported = true, .dump = true},
 		STEP_IMPORT | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | FOLLOWS, NULL, 0},
 	{"fed after an import", {FED, .member = true, .imported = true}, STEP_NO_IMPORT | FOLLOWS,
-		NULL, RETURNS},
+		NULL, PRESENT},
 	{"the same, to stay fed", {FED, .member = true, .imported = true, .feed = true}, 0, NULL,
-		RETURNS},
+		PRESENT},
 	{"a follower's folder from a backup: its database is not imported",
 		{OWN, .member = true, .archived = true, .edited = true},
-		SWITCHES | STEP_START_AGENT | STEP_GUARD | FOLLOWS, NULL, RETURNS | STEP_UNFOLLOW},
+		SWITCHES | STEP_START_AGENT | STEP_GUARD | FOLLOWS, NULL, 0, "enable' first"},
 };
 
 START_TEST(what_is_found_decides_what_is_done)
@@ -149,10 +151,68 @@ START_TEST(what_is_found_decides_what_is_done)
 		ck_assert_msg(steps == found[_i].enable, "%s: %x, not %x", found[_i].what, steps,
 			found[_i].enable);
 	rc = hardware_plan_disable(&found[_i].facts, &steps, &err);
-	ck_assert_int_eq(rc < 0,
-		!found[_i].facts.root || !found[_i].facts.systemd || found[_i].facts.shared);
+	ck_assert_int_eq(rc < 0, !found[_i].facts.root || !found[_i].facts.systemd ||
+					 found[_i].facts.shared || found[_i].disable_refused);
+	if (found[_i].disable_refused)
+		ck_assert_ptr_nonnull(strstr(err.text, found[_i].disable_refused));
 	ck_assert_msg(steps == found[_i].disable, "%s: disable: %x, not %x", found[_i].what, steps,
 		found[_i].disable);
+}
+END_TEST
+
+/* A follower whose `disable` has stopped confluent and made the database. */
+#define HALTED                                                                                     \
+	SERVER, .unit = UNIT_STOPPED, .dropin = DROPIN_FOLLOWER, .ran = true, .member = true,      \
+		.key = true, .archived = true, .loaded = true, .next = true
+#define DATABASE_STEPS (STEP_EXPORT | STEP_SWITCH | STEP_UNFOLLOW)
+
+static const struct {
+	const char *what;
+	struct hardware_facts facts;
+	unsigned steps; /* of DATABASE_STEPS */
+	const char *refused;
+} leaving[] = {
+	{"the load has ended after enable was interrupted", {FOLLOWING, .enabling = true},
+		STEP_EXPORT | STEP_SWITCH},
+	{"a follower during a reload", {FOLLOWER, .dropin = DROPIN_FOLLOWER},
+		STEP_EXPORT | STEP_SWITCH},
+	{"the import of a named dump has failed", {FED, .member = true, .enabling = true}, 0},
+	{"the import has failed", {FED, .member = true, .pending = true}, 0},
+	{"nodes that were read at the socket wait", {FED, .member = true, .saved = true}, 0},
+	{"the archive is asked for", {FOLLOWING, .pending = true}, STEP_UNFOLLOW},
+	{"there has never been a collective", {FED}, 0},
+	{"no confluentdbutil", {FED, .member = true, .no_tool = true}, 0, "no confluentdbutil"},
+	{"no agent",
+		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_FED, .ran = true, .member = true},
+		0, "systemctl start collectived"},
+	{"no agent, and a database that may be old",
+		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_FED, .ran = true, .member = true,
+			.next = true},
+		0, "systemctl start collectived"},
+	{"masked",
+		{SERVER, .unit = UNIT_MASKED, .dropin = DROPIN_FED, .ran = true, .member = true,
+			.agent = true},
+		0, "unmask"},
+	{"interrupted while the agent still runs", {HALTED, .agent = true},
+		STEP_EXPORT | STEP_SWITCH},
+	{"interrupted after the agent was stopped", {HALTED}, STEP_SWITCH},
+	{"interrupted, and the agent was started as no member",
+		{HALTED, .agent = true, .withdrawn = true}, STEP_SWITCH},
+	{"interrupted after the switch", {FED, .member = true, .withdrawn = true}, 0},
+};
+
+START_TEST(disable_chooses_the_database)
+{
+	unsigned steps = 0;
+	struct err err = {""};
+	int rc = hardware_plan_disable(&leaving[_i].facts, &steps, &err);
+
+	ck_assert_msg(
+		(rc < 0) == (leaving[_i].refused != NULL), "%s: %s", leaving[_i].what, err.text);
+	if (rc < 0)
+		ck_assert_ptr_nonnull(strstr(err.text, leaving[_i].refused));
+	ck_assert_msg(
+		(steps & DATABASE_STEPS) == leaving[_i].steps, "%s: %x", leaving[_i].what, steps);
 }
 END_TEST
 
@@ -331,6 +391,34 @@ START_TEST(a_follower_gets_a_new_database_and_its_former_one_back)
 }
 END_TEST
 
+/* Confluent was fed, or has followed, or the switch was interrupted when the cache was gone. */
+START_TEST(the_next_database_takes_the_place_of_the_former_one)
+{
+	const struct hardware_folder f = put_confluents();
+	CLEANUP(freep) char *cfg = file_join(folder, "cfg");
+
+	if (_i > 0)
+		expect_prepared(&f);
+	ck_assert_int_eq(hardware_folder_switch(&f, NULL), -ENOENT);
+	expect("cfg/globals.db", "their master key");
+	if (_i > 1)
+		ck_assert_int_eq(file_remove_folder(cfg, NULL), 0);
+	put(HARDWARE_NEXT "/nodes", "the present nodes");
+	ck_assert_int_eq(hardware_folder_switch(&f, NULL), 0);
+	ck_assert(!hardware_folder_archived(&f) && !hardware_folder_has_next(&f));
+	expect("cfg/nodes", "the present nodes");
+	expect("cfg/collective.db", NULL);
+	expect("service.cfg", "[http]\n");
+
+	put(HARDWARE_NEXT "/nodes", "later nodes");
+	ck_assert_int_eq(hardware_folder_switch(&f, NULL), 0);
+	expect(CONFLUENT_ARCHIVE ".1/nodes", "their nodes");
+	expect(CONFLUENT_ARCHIVE ".1/collective.db", "their members");
+	expect(CONFLUENT_ARCHIVE ".2/nodes", "the present nodes");
+	test_folder_remove(folder);
+}
+END_TEST
+
 /* Both commands pass this state: cfg/ has been renamed, and cfg.part is half there. */
 START_TEST(an_interrupted_change_of_the_database_goes_on_in_either_direction)
 {
@@ -433,8 +521,9 @@ START_TEST(the_drop_in_comes_and_goes)
 	ck_assert(ran);
 	ck_assert_int_eq(server_write_dropin(&paths, DROPIN_FED_ONLY, true, &err), 0);
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_FED_ONLY);
-	ck_assert_int_eq(server_set_import_pending(&paths, true, &err), 0);
-	ck_assert(server_import_pending(&paths));
+	ck_assert_int_eq(server_set_note(&paths, SERVER_IMPORTING, true, &err), 0);
+	ck_assert_int_eq(server_set_note(&paths, SERVER_ENABLING, true, &err), 0);
+	ck_assert(server_has_note(&paths, SERVER_IMPORTING));
 	ck_assert_int_eq(server_retire_dropin(&paths, &err), 0);
 	ck_assert(!file_exists(path));
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_LEAVING);
@@ -570,6 +659,8 @@ static Suite *suite(void)
 
 	tcase_add_loop_test(t, what_is_found_decides_what_is_done, 0, (int)ARRAY_SIZE(found));
 	tcase_add_loop_test(t, the_state_of_a_unit_is_understood, 0, (int)ARRAY_SIZE(units));
+	tcase_add_loop_test(t, disable_chooses_the_database, 0, (int)ARRAY_SIZE(leaving));
+	tcase_add_loop_test(t, the_next_database_takes_the_place_of_the_former_one, 0, 3);
 	tcase_add_test(t, paths_that_the_drop_in_hides_are_found);
 	tcase_add_test(t, versions_before_3_9_are_too_old);
 	tcase_add_test(t, confluent_is_recognised_by_its_service);

@@ -20,8 +20,7 @@ FOLLOWER_DROP_IN = "confluent-follower.service.conf"
 PORT = 13014  # below the ports that other tests get; recorded sites take turns
 MASTER_KEY = base64.b64encode(bytes(range(32))).decode()
 UUID = "0c011ec7-0000-4000-8000-000000000003"
-DBUTIL = f"""#!{sys.executable}
-import json, sys
+DUMP = f"""
 nodes = json.load(open("/etc/confluent/cfg/nodes"))
 files = {{
     "keys": {{"cryptkey": "*unencrypted:{MASTER_KEY}"}},
@@ -50,7 +49,7 @@ class FollowingServices(Services):
         server.write_config()
         super().__init__(server, read(DROP_IN))
         self._write(f"share/{FOLLOWER_DROP_IN}", read(FOLLOWER_DROP_IN))
-        self._write("tools/confluentdbutil", DBUTIL, 0o755)
+        self.install_dbutil(DUMP)
         self.agent_folder = f"/proc/{self.namespace.pid}/root/etc/collective"
 
     def control(self, method, *args):

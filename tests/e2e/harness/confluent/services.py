@@ -47,6 +47,22 @@ with socket.socket(socket.AF_UNIX) as test:
     test.sendall(json.dumps(sys.argv[1:]).encode() + b"\\n")
     print(json.loads(test.makefile().read()), end="")
 """
+# The beginning of a stand-in for confluentdbutil. Like the real one, it restores only while it sees no confluent. It
+# keeps the users in a file of their own, which only tests read. /etc/confluent/refuse makes it fail halfway.
+RESTORE = """
+import json, os, sys
+if sys.argv[1] == "restore":
+    assert not os.path.exists("/run/confluent/pid")
+    main, keys, found = (json.load(open(f"{sys.argv[2]}/{name}.json")) for name in ("main", "keys", "globals"))
+    open("/etc/confluent/cfg/globals", "w").write(f"{keys['cryptkey'].split(':')[1]} {found.get('confluent_uuid')}")
+    if os.path.exists("/etc/confluent/refuse"):
+        sys.exit("no room for the nodes")
+    nodes = {name: {key: item["value"] for key, item in node.items() if "value" in item}
+             for name, node in main["nodes"].items()}
+    json.dump(nodes, open("/etc/confluent/cfg/nodes", "w"))
+    json.dump(sorted(main["users"]), open("/etc/confluent/cfg/users", "w"))
+    sys.exit()
+"""
 
 
 def data_folder(command):
@@ -95,6 +111,10 @@ class Services:
     def _write(self, name, text, mode=0o644):
         with open(os.open(self._path(name), os.O_WRONLY | os.O_CREAT, mode), "w", encoding="utf-8") as f:
             f.write(text)
+
+    def install_dbutil(self, dump=""):
+        """dump: the Python that answers `confluentdbutil dump`."""
+        self._write("tools/confluentdbutil", f"#!{sys.executable}{RESTORE}{dump}", 0o755)
 
     def hardware(self, *args):
         """The answer of `collective hardware ARGS --json`, which has to succeed."""

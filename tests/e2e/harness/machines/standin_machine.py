@@ -7,6 +7,7 @@ import pytest
 
 from ..base.paths import E2E
 from ..base.wait import wait_until
+from ..confluent.services import RESTORE
 from ..network.netns import Wire
 from .machine import Machine, require_machines
 
@@ -59,8 +60,7 @@ fi
 exec python3 -m harness.standins.standin /run/confluent/api.sock --database /etc/confluent/cfg/nodes \\
     $(cat /etc/confluent-protocol 2>/dev/null)
 """
-DBUTIL = """#!/usr/bin/python3
-import json, os, sys
+DBUTIL = "#!/usr/bin/python3" + RESTORE + """
 assert sys.argv[1:3] == ["-u", "dump"] and os.getuid() != 0
 key, uuid = open("/etc/confluent/cfg/globals").read().split()
 nodes = json.load(open("/etc/confluent/cfg/nodes")) if os.path.exists("/etc/confluent/cfg/nodes") else {}
@@ -121,6 +121,11 @@ class Server(Machine):
     def own_files(self):
         """What confluent has below /etc/confluent, with owners and contents."""
         return self.shell("cd /etc/confluent; find cfg privkey.pem -type f -printf '%p %u %m ' -exec sha256sum {} +")
+
+    def files_in(self, folder):
+        """The same for one of its databases."""
+        return self.shell(f"cd /etc/confluent/{folder};"
+                          " find . -type f -printf '%p %u %m ' -exec sha256sum {} \\; | sort")
 
     def install(self):
         self.run("dpkg", "-i", "/root/collective.deb")
