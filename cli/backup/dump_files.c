@@ -392,7 +392,9 @@ static int check_kept_keys(const struct dump_files *f, const char *folder, struc
 			"%s has the keys of a backup, which a dump without secrets must not "
 			"replace: choose another folder; nothing was written",
 			path);
-	(void)!restore_files_read_keys(&kept, path, NULL);
+	if (restore_files_read_keys(&kept, path, err) < 0)
+		return err_wrap(err, -EINVAL,
+			"nothing was written, because the keys of the earlier dump can't be read");
 	json_foreach (id, f->key_ids) {
 		if (!list_has(json_at(kept.keys, KEY_IDS), json_text(id)))
 			return err_set(err, -ENOKEY,

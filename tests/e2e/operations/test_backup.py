@@ -247,6 +247,8 @@ def test_a_nightly_dump_without_keys_keeps_those_that_open_it(source, target, fo
     # as confluentdbutil has left it
     pathlib.Path(folder, "keys.json").write_text('{"cryptkey": "*unencrypted:AAAA"}', encoding="ascii")
     assert is_refused(source)
+    pathlib.Path(folder, "keys.json").write_text("{,", encoding="ascii")
+    assert "keys.json: not valid JSON" in collective(source, "dump", folder, "--skipkeys", "--force", rc=1).err
 
 
 def test_json_and_yaml_are_not_mistaken_for_each_other(source, folder):
