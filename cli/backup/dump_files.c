@@ -362,10 +362,10 @@ static int write_keys(
 	const struct dump_files *f, const char *folder, const json *keys, struct err *err)
 {
 	CLEANUP(json_wipep) json *file = json_clone(keys);
-	const json *id;
 
 	if (json_at(keys, "collective")) {
 		json *ids = json_clone(f->key_ids);
+		const json *id;
 
 		json_foreach (id, json_at(keys, KEY_IDS)) {
 			if (json_text(id) && !list_has(ids, json_text(id)))
