@@ -10,11 +10,12 @@ import pytest
 from harness.room import rounds
 from harness.room.site import MachineRoom
 from harness.room.use import Users
+from harness.room.work import Work
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
-ROUNDS = int(os.environ.get("FAULT_ROUNDS", "27"))  # about one turn for each event
+ROUNDS = int(os.environ.get("FAULT_ROUNDS", "31"))  # about one turn for each event
 ROOMS = 3  # that share the rounds
 EVENTS = [text.strip() for text in os.environ.get("FAULT_EVENTS", "").split(";") if text.strip()]
 
@@ -24,13 +25,15 @@ def make_room():
     room = MachineRoom()
     try:
         room.boot()
-        room.users = Users(room)
+        room.users, room.work = Users(room), Work(room)
         rounds.judge_recovery(room)
         room.users.ledger.start()
+        room.work.start()
         yield room
     finally:
         if room.users:
             room.users.ledger.ended.set()
+            room.work.ended.set()
         print(room.folder, room.log()[-30000:])
         room.close()
 
@@ -48,7 +51,12 @@ def play(room, texts):
 @pytest.mark.essential
 @pytest.mark.takes(200)
 def test_the_claims_hold_in_a_fixed_round(room):
-    play(room, ["drain@4 drop-ins-purged@2 confluent-killed@1 stop@3 ~1"])
+    play(room, ["restore-replace@2 drain@4 drop-ins-purged@2 confluent-killed@1 stop@3 ~1"])
+
+
+@pytest.mark.takes(500)
+def test_going_back_does_no_harm(room):
+    play(room, ["undo@1 restore-only@2 restore-merge@4 restore-replace@3 ~1", "rescue@2 ~1", "disabled@3 ~1"])
 
 
 @pytest.mark.takes(1300)

@@ -12,6 +12,8 @@ from ..deployment.installer import together
 LASTING = 15  # seconds
 # The site has this long to become OK, after the end of the events and after each remedy.
 RECOVERY = 90  # seconds
+# The exit status of a way back that has kept later changes.
+KEPT = 4
 
 Advice = collections.namedtuple("Advice", "id place text")
 
@@ -107,10 +109,21 @@ def is_ok(room, answers):
 def make_changes(room):
     """Returns whether one has succeeded."""
     for server in room.running:
-        if room.changes and server.boot.login(room.changes[0])[0] == 0:
-            room.note(f"[root@{server}]# {room.changes.pop(0)}")
+        if room.changes and server.attempt(room.changes[0]) in (0, KEPT):
+            room.changes.pop(0)
             return True
     return False
+
+
+def restore_saved_caches(room):
+    """Follows this notice of each member, and then removes the file. Returns how many there were."""
+    advice = {(server, line) for server, answer in statuses(room).items() for finding in answer["findings"]
+              if finding["id"] == "cache" and finding["member"] in ("", server.name)
+              for line in COMMAND.findall(finding["remedy"])}
+    for server, line in sorted(advice, key=str):
+        assert server.attempt(line) in (0, KEPT), f"the advice has failed on {server}: {line}"
+        server.boot.type("rm " + re.search(r"/\S+", line)[0])
+    return len(advice)
 
 
 def recover(room):

@@ -7,15 +7,18 @@ those that need a sound site are at the top."""
 import collections
 import contextlib
 import os
+import re
 import shutil
 import signal
 import time
 
 from ..base.small_disk import fill
+from ..base.wait import wait_until
 from ..confluent.real import BMC_PASSWORD, BMC_USER, CONFLUENT
 from ..deployment.installer import together
 from . import administrator
 from .server import TEMPLATE
+from .work import Day
 
 Event = collections.namedtuple("Event", "play alone")
 EVENTS = {}
@@ -117,6 +120,95 @@ def _(room, _server, _chance):
     server.boot.shell("mv /root/kept/* /etc/confluent; rmdir /root/kept; systemctl start httpd")
     head.boot.type(room.assignment())
     yield
+
+
+# ways back
+
+
+def go_back(room, day, line, takes_back=frozenset()):
+    """Types a command that has to mend the day's mistake. takes_back: the nodes and users whose later changes it
+    takes back too, and so has to name. Returns all that it has printed."""
+    server = day.server
+    lost_before = room.work.lost(server).keys()
+    status, out, err = server.boot.login(line)
+    room.note(f"[root@{server}]# {line}\n{out}{err}(status {status})")
+    assert status in (0, administrator.KEPT) and day.is_mended(), f"{line}\n{out}{err}"
+    named = takes_back & set(re.findall(r"\w+", out + err))
+    room.work.judge(server, administrator.LASTING, lost_before | named)
+    return out + err
+
+
+def restore(name, options, takes_back):
+    """The restore turns out to be a mistake itself. Its printed way back is typed when the other events have ended,
+    and has to bring back all later changes, and to keep what a colleague has done meanwhile."""
+    @event(name)
+    def play(room, server, _):
+        day = Day(room, server)
+        backup = f"/root/backup{day.number}"
+        server.boot.type(f"collective dump --skipkeys {backup}")
+        day.go_on()
+        printed = go_back(room, day, f"collective restore {backup} {options.format(day=day)}", takes_back(day))
+        way_back, = re.findall(r"^To undo this restore: (.*)", printed, re.MULTILINE)
+        day.write("nodedefine", f"after-{day.new}", "evening")
+        day.write("nodeattrib", day.spoiled, "evening")
+        yield
+        room.changes.append(way_back)
+
+
+@event("undo")
+def _(room, server, _chance):
+    day = Day(room, server)
+    go_back(room, day, f"collective undo {day.go_on()}")
+    yield
+
+
+restore("restore-only", "--only {day.nodes}", lambda day: {day.edited})
+restore("restore-merge", "--merge", lambda day: {day.edited, day.leaver})
+restore("restore-replace", "--replace", lambda day: {day.edited, day.leaver, day.new, day.newcomer})
+
+
+@event("rescue", alone=True)
+def _(room, server, chance):
+    """Two heads are lost, and the third one goes on from the morning's snapshot. They return all the same."""
+    survivor = server if server in room.heads else chance.choice(room.heads)
+    lost = [head for head in room.heads if head is not survivor]
+    day = Day(room, survivor)
+    snapshot = re.search(r"Made the snapshot (\S+)", survivor.boot.type("collective snapshot"))[1]
+    day.go_on()
+    began = time.monotonic()
+    for head in lost:
+        head.power_off()
+    room.users.ledger.excuse(began - 0.5)  # as the manual allows
+    rescue = f"collective rescue --yes --lost {','.join(map(str, lost))} --snapshot {snapshot}"
+    wait_until(lambda: survivor.attempt(rescue) == 0, "the rescue", every=2)
+    room.work.judge(survivor, administrator.RECOVERY, {day.edited, day.leaver, day.new, day.newcomer})
+    assert day.is_mended()
+    day.write("nodeattrib", day.edited, "evening")
+    yield
+    boot_in_any_order(room, lost, chance)
+    administrator.recover(room)
+    assert administrator.restore_saved_caches(room), "no member says how to get the later changes back"
+    # Excluded: the rescue says that all later changes are lost, and the advised --merge repeats no deletion.
+    if day.leaver in room.work.lost(survivor):
+        survivor.boot.request("delete", f"/users/{day.leaver}")
+
+
+@event("disabled", alone=True)
+def _(room, server, chance):
+    """Confluent goes on with the present database. The collective goes on, too, and the server's return must not
+    bring it back to the time of the departure."""
+    other = chance.choice([one for one in room.members if one is not server])
+    Day(room, other).go_on()
+    next_day = Day(room, other)
+    room.work.judge(server, administrator.LASTING)
+    room.standalone.append(server)
+    server.boot.type("collective hardware disable --yes")
+    lost = wait_until(lambda: [room.work.lost(server)], f"the confluent of {server} to answer", every=1)[0]
+    assert not lost, f"the confluent of {server} goes on without {lost}"
+    next_day.go_on()
+    yield
+    server.enable()
+    room.standalone.remove(server)
 
 
 # the database

@@ -43,7 +43,7 @@ def judge_ok(room, failures, notice, at_least=0):
     """No member may say OK when something has failed for `notice` seconds. Returns what has failed last."""
     began, since = time.monotonic(), {}
     while True:
-        failed = failures() | {f"{server} is off" for server in room.members if not server.boot}
+        failed = failures() | {f"{server} is off" for server in room.members if server not in room.running}
         now = time.monotonic()
         since = {one: since.get(one, now) for one in failed}
         claims = [server for server, answer in administrator.statuses(room).items() if answer["verdict"] == "ok"]
@@ -73,7 +73,7 @@ def wait_for_use(room, what, deadline, excused=frozenset()):
 
 def judge_stop(room, server, failed):
     """What has worked with the server has to work without it, and with it again."""
-    if not server.boot or not administrator.can_stop(room, server):
+    if server not in room.running or not administrator.can_stop(room, server):
         return
     failed |= room.users.use()
     # Excluded: a member without quorum can't learn of the failover, and goes on asking the former manager.
@@ -107,9 +107,12 @@ def judge_recovery(room):
     administrator.recover(room)
     wait_for_use(room, "the site to work after it has said OK", NOTICE)
     judge_writes(room)
+    for server in room.members:
+        room.work.judge(server, NOTICE)
     room.members[0].attempt("collective rebalance")
     wait_for_use(room, "the site to work after a rebalance", NOTICE)
     administrator.recover(room)
+    room.work.judge_offers()
 
 
 def judge_logs(room):

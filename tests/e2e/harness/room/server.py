@@ -160,14 +160,16 @@ class Server:
             self.power_off()
 
     def attempt(self, line):
-        """Types it, unless the server is off. It may fail, as anything may while the site has faults."""
+        """Types it, unless the server is off. It may fail, as anything may while the site has faults. Returns the
+        exit status."""
         if not self.boot:
-            return
+            return None
         try:
             status, out, err = self.boot.login(line)
         except subprocess.TimeoutExpired:
             status, out, err = "none", "", ""
         self.room.note(f"[root@{self}]# {line}\n{out}{err}(status {status})")
+        return status
 
     # software
 

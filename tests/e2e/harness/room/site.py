@@ -46,15 +46,16 @@ class Mounts:
 
 class MachineRoom(Room):
     """`members` has the heads, and then the service node. `changes` has commands that wait for a member that can
-    write. The test sets `users` (use.py)."""
+    write. `standalone` has the servers whose confluent is on its own. The test sets `users` (use.py) and `work`
+    (work.py)."""
 
     def __init__(self):
         if not shutil.which("bindfs"):
             missing("bindfs is not installed")
         super().__init__()
-        self.members, self.former, self.changes = [], [], []
+        self.members, self.former, self.standalone, self.changes = [], [], [], []
         self.notes, self.findings, self.cuts, self.addresses = [], set(), [], {}
-        self.users = None
+        self.users = self.work = None
         self.mounts = Mounts()
         self.exports = pathlib.Path(self.folder, "exports")
         self.share = self.export()
@@ -73,7 +74,8 @@ class MachineRoom(Room):
 
     @property
     def running(self):
-        return [server for server in self.members if server.boot]
+        """Those that are switched on, and act as members."""
+        return [server for server in self.members if server.boot and server not in self.standalone]
 
     def note(self, text):
         self.notes.append((time.monotonic(), text))
@@ -180,7 +182,7 @@ class MachineRoom(Room):
 
     def close(self):
         self.share.signal(signal.SIGCONT)
-        for server in self.running:
+        for server in self.members:
             server.power_off()
         if os.environ.get("E2E_KEEP"):
             pathlib.Path(self.folder, "site.log").write_text(self.log() + "\n", "utf-8")

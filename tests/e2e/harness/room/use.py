@@ -9,9 +9,11 @@ import ssl
 import threading
 import time
 
+from .. import EVENTUALLY
 from ..confluent.real import CONFLUENT, answers_in_upper_case
 from ..deployment.installer import NO_WAIT, together
 from ..deployment.node_key import Handshake
+from ..machines.standin_machine import BEHIND
 from ..member.wire import TEXT, Session
 from ..standins.follower import crypt
 from ..standins.follower_link import Frames, tls_context
@@ -65,31 +67,41 @@ def consoles(room, server):
                 pass
 
 
-def request_configuration(server, node, key):
-    """Returns the HTTP status. The headers are those that the web server adds."""
+def ask_stand_in(server, *request, timeout=NO_WAIT):
+    with Session(str(server.boot.path(BEHIND + ".control")), timeout, False) as session:
+        session.send(request)
+        return session.receive()[0]
+
+
+def request_as_node(server, node, key, step="deploycfg", timeout=EVENTUALLY):
+    """Returns the HTTP status. The other steps are reports. The headers are those that the web server adds."""
     if not CONFLUENT:
-        with Session(str(server.boot.path("/run/confluent-hardware/run/api.sock.control")), NO_WAIT, False) as session:
-            session.send(["request", node, key, "deploycfg"])
-            return session.receive()[0]
+        return ask_stand_in(server, "request", node, key, step, timeout=timeout)
+    request = ("GET", "/self/deploycfg2") if step == "deploycfg" else ("POST", "/self/updatestatus", f"status: {step}")
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 4005)) as connection:
         connection.sock = server.host.run(socket.socket)
-        connection.sock.settimeout(NO_WAIT)
+        connection.sock.settimeout(timeout)
         connection.sock.connect(("127.0.0.1", 4005))
-        connection.request("GET", "/self/deploycfg2", headers={
+        connection.request(*request, headers={
             "CONFLUENT_NODENAME": node, "CONFLUENT_APIKEY": key, "X-Forwarded-For": server.room.outside.ip,
             "X-Forwarded-Host": server.host.ip})
         return connection.getresponse().status
 
 
-def key(room, server):
-    """A node gets a new API key, and with that its configuration."""
-    node, secret = f"boots{room.members.index(server) + 1}", os.urandom(16).hex()
-    with Handshake((server.host.ip, 13001), room.outside, timeout=NO_WAIT) as handshake:
+def new_key(server, node, timeout=EVENTUALLY):
+    secret = os.urandom(16).hex()
+    with Handshake((server.host.ip, 13001), server.room.outside, timeout=timeout) as handshake:
         handshake.hash = crypt(secret, f"$5${secret[:8]}$")
         handshake.send_name(node)
         handshake.send_key(handshake.read_nonce())
         handshake.read_answer()
-    status = request_configuration(server, node, secret)
+    return secret
+
+
+def key(room, server):
+    """A node gets a new API key, and with that its configuration."""
+    node = f"boots{room.members.index(server) + 1}"
+    status = request_as_node(server, node, new_key(server, node, NO_WAIT), timeout=NO_WAIT)
     assert status == 200, f"status {status}"
 
 
