@@ -3,6 +3,8 @@
 import json
 import os
 import pathlib
+import re
+import shlex
 import subprocess
 
 import pytest
@@ -177,6 +179,12 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tm
     offline = [member.title for member in members if member is not server]
     wait_until(lambda: server.leader() == server.title and server.raw_show()["offline"] == offline,
                f"{server.title} to lead, and to know the other members")
+    # A snapshot arms no node. The printed lines set all of that again, but for the token, which is a secret.
+    assert not re.search(r"(pendingprofile|apiarmed|selfapiarmtoken): \S", told(server, "nodeattrib", "everything"))
+    for line in re.findall("nodeattrib .*", answer.err):
+        told(server, *shlex.split(line))
+    if "imaged" in told(server, "nodelist").split():
+        server.run("nodeattrib imaged secret.selfapiarmtoken=unused")
     # candidates depend on who is active
     check_answers(server, recorded, leave_out=["candidates"])
     check_secrets(server, recorded)
