@@ -87,6 +87,7 @@ def test_confluent_follows_and_returns(server):
     assert server.run("nodelist") == "n1\n" and server.protocol(HOME, "retrieve", "/users/") == []
 
     hardware(server, "disable", "--yes")
+    server.protocol(HOME, "create", "/nodes", {"name": "n2"})
     server.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID[:-1]}2")
     server.run("chown", "confluent", "/etc/confluent/cfg/globals")
     server.shell("install -d -o confluent /srv/dump;"
