@@ -23,7 +23,11 @@ AC_SYS_LARGEFILE
 PKG_PROG_PKG_CONFIG([0.29])
 PKG_INSTALLDIR
 
-AS_VAR_IF([ac_cv_prog_cc_c11], [no], [AC_MSG_ERROR([a C11 compiler is required])])
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+#if __GNUC__ < 16 && __clang_major__ < 22
+#error too old
+#endif
+]])], [], [AC_MSG_ERROR([$CC is too old: set CC to GCC 16 or clang 22, or a later version])])
 AC_CHECK_TYPE([unsigned __int128], [], [AC_MSG_ERROR([a 64-bit platform is required, with 128-bit integers])])
 AC_CHECK_FUNC([fcntl64], [], [AC_MSG_ERROR([glibc 2.28 is required])])
 

@@ -27,7 +27,7 @@ AC_DEFUN([CO_FUZZERS], [
     co_save_CFLAGS=$CFLAGS
     CFLAGS="$CFLAGS -fsanitize=fuzzer-no-link"
     AC_COMPILE_IFELSE([AC_LANG_PROGRAM([], [])], [],
-      [AC_MSG_ERROR([--enable-fuzzers needs a compiler with -fsanitize=fuzzer: try CC=clang])])
+      [AC_MSG_ERROR([--enable-fuzzers needs a compiler with -fsanitize=fuzzer: try CC=clang-22])])
     CFLAGS=$co_save_CFLAGS
     AS_VAR_APPEND([AM_CFLAGS], [" -fsanitize=fuzzer-no-link"])
     FUZZ_LDFLAGS=-fsanitize=fuzzer

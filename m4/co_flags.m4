@@ -30,7 +30,7 @@ AC_DEFUN([CO_FLAGS], [
   AC_ARG_ENABLE([werror],
     [AS_HELP_STRING([--enable-werror], [treat warnings as errors])],
     [co_werror=$enableval], [co_werror=no])
-  AM_CFLAGS=
+  AM_CFLAGS=-std=gnu23
   AM_LDFLAGS=
   m4_foreach_w([co_flag], [-Wall -Wextra -Wshadow -Wformat=2 -Wundef -Wpointer-arith
     -Wcast-align -Wwrite-strings -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition

@@ -12,7 +12,7 @@ build=$(cd "$2" && pwd)
 
 TESTS="lib/io/test_http lib/io/test_https storage/etcd/test_client storage/etcd/test_watch"
 SOURCES="http http_error http_hosts http_pool"
-triplet=$(gcc -print-multiarch)
+triplet=$(dpkg-architecture --query DEB_HOST_MULTIARCH)
 
 # fetch PACKAGE SUITE...: the package of the first suite, with what it needs from any of them, and its
 # headers. Its C library comes along only where it is newer than ours, which the programs were built with.
@@ -47,7 +47,7 @@ try() {
 	version=$(cat "$folder/version")
 	result=passed
 	for source in $SOURCES; do
-		gcc -fsyntax-only -std=gnu11 -Wall -Wextra -Werror -D_GNU_SOURCE -I"$build" \
+		"${CC:-gcc}" -fsyntax-only -std=gnu23 -Wall -Wextra -Werror -D_GNU_SOURCE -I"$build" \
 			-I"$top/agent/lib" -I"$top" -I"$folder/root/usr/include/$triplet" \
 			"$top/agent/lib/io/$source.c" >&2 || result=failed
 	done

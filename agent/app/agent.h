@@ -8,8 +8,6 @@
 #ifndef APP_AGENT_H
 #define APP_AGENT_H
 
-#include <stdbool.h>
-
 struct agent_options {
 	const char *config_path; /* NULL: the default, which need not exist */
 	bool debug;		 /* log everything */

@@ -2,7 +2,6 @@
 #include "app/read_group.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "base/mem.h"
 #include "base/text.h"

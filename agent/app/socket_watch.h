@@ -9,8 +9,6 @@
 #ifndef APP_SOCKET_WATCH_H
 #define APP_SOCKET_WATCH_H
 
-#include <stdbool.h>
-
 struct api_server;
 struct loop;
 struct socket_watch;

@@ -4,8 +4,6 @@
 #ifndef CLI_BACKUP_H
 #define CLI_BACKUP_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "cli/frame/verb.h"

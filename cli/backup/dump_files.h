@@ -15,7 +15,6 @@
 #ifndef CLI_DUMP_FILES_H
 #define CLI_DUMP_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef CLI_RESTORE_FILES_H
 #define CLI_RESTORE_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 

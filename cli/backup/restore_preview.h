@@ -4,7 +4,6 @@
 #ifndef CLI_RESTORE_PREVIEW_H
 #define CLI_RESTORE_PREVIEW_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "cli/frame/verb.h"

@@ -5,7 +5,6 @@
 #ifndef CLI_RESTORE_UPLOAD_H
 #define CLI_RESTORE_UPLOAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "cli/frame/verb.h"

@@ -5,8 +5,6 @@
 #ifndef CLI_RESTORE_VIEW_H
 #define CLI_RESTORE_VIEW_H
 
-#include <stdbool.h>
-
 #include "wire/json.h"
 
 /* dump, members: the contents of main.json and of collective.json; the latter may be NULL. */

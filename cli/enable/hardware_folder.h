@@ -8,8 +8,6 @@
 #ifndef CLI_HARDWARE_FOLDER_H
 #define CLI_HARDWARE_FOLDER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "cli/enable/hardware_server.h"

@@ -5,7 +5,6 @@
 #ifndef CLI_HARDWARE_IMPORT_H
 #define CLI_HARDWARE_IMPORT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cli/frame/output.h"

@@ -11,8 +11,6 @@
 #ifndef CLI_HARDWARE_PLAN_H
 #define CLI_HARDWARE_PLAN_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 

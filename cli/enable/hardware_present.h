@@ -7,8 +7,6 @@
 #ifndef CLI_HARDWARE_PRESENT_H
 #define CLI_HARDWARE_PRESENT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "cli/enable/hardware_state.h"

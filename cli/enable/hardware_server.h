@@ -5,7 +5,6 @@
 #ifndef CLI_HARDWARE_SERVER_H
 #define CLI_HARDWARE_SERVER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/err.h"

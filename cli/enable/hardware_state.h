@@ -4,7 +4,6 @@
 #ifndef CLI_HARDWARE_STATE_H
 #define CLI_HARDWARE_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -391,7 +390,7 @@ static int client_send_file(struct client *c, const json *request, int fd, struc
 	CLEANUP(buf_done) struct buf out = BUF_INIT(FRAME_HEADER + FRAME_REQUEST_MAX);
 	CLEANUP(buf_done) struct buf body = BUF_INIT(FRAME_REQUEST_MAX);
 	CLEANUP(json_freep) json *announcement = json_new_object();
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = "";
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = "";
 	struct iovec data;
 	struct msghdr message = {.msg_iov = &data,
 		.msg_iovlen = 1,

@@ -10,8 +10,6 @@
 #ifndef CLI_CLIENT_H
 #define CLI_CLIENT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"

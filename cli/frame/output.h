@@ -16,7 +16,6 @@
 #ifndef CLI_OUTPUT_H
 #define CLI_OUTPUT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/macros.h"

@@ -9,7 +9,6 @@
 #ifndef CLI_PROGRESS_H
 #define CLI_PROGRESS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/macros.h"

@@ -5,8 +5,6 @@
 #ifndef CLI_ROWS_H
 #define CLI_ROWS_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 #include "cli/frame/client.h"
 #include "cli/frame/verb.h"

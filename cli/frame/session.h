@@ -8,8 +8,6 @@
 #ifndef CLI_SESSION_H
 #define CLI_SESSION_H
 
-#include <stdbool.h>
-
 #include "cli/frame/client.h"
 #include "cli/frame/verb.h"
 #include "wire/json.h"

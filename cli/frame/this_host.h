@@ -5,8 +5,6 @@
 #ifndef CLI_THIS_HOST_H
 #define CLI_THIS_HOST_H
 
-#include <stdbool.h>
-
 /* host: a name or an address, perhaps with a port. True: it resolves to an address of this server, or it is this
  * server's own name, or it is that name with a domain and can't be resolved. */
 bool is_this_host(const char *host);

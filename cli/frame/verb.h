@@ -9,7 +9,6 @@
 #ifndef CLI_VERB_H
 #define CLI_VERB_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/err.h"

@@ -8,7 +8,6 @@
 #ifndef CLI_ASSIGN_H
 #define CLI_ASSIGN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -9,7 +9,6 @@
 #ifndef CLI_SELECTION_H
 #define CLI_SELECTION_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/macros.h"

@@ -5,7 +5,6 @@
 #ifndef CLI_STATUS_SCREEN_H
 #define CLI_STATUS_SCREEN_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "wire/json.h"

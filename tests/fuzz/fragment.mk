@@ -1,4 +1,4 @@
-# Fuzz targets. `make check` replays their corpora; after `./configure --enable-fuzzers CC=clang` they are libFuzzer
+# Fuzz targets. `make check` replays their corpora; after `./configure --enable-fuzzers CC=clang-22` they are libFuzzer
 # programs, and `make fuzz FUZZ_SECONDS=60` fuzzes.
 FUZZ_TARGETS = %D%/fuzz_apikey %D%/fuzz_backup %D%/fuzz_bundle %D%/fuzz_candidates %D%/fuzz_channel %D%/fuzz_cluster %D%/fuzz_conf %D%/fuzz_console %D%/fuzz_db %D%/fuzz_enroll \
 	%D%/fuzz_expression %D%/fuzz_frames %D%/fuzz_gateway %D%/fuzz_hello %D%/fuzz_noderange %D%/fuzz_orders %D%/fuzz_paths \
@@ -23,5 +23,5 @@ FUZZ_MAIN = %D%/libreplay.a
 check_LIBRARIES += %D%/libreplay.a
 %C%_libreplay_a_SOURCES = %D%/replay.c
 fuzz:
-	@echo 'make fuzz needs ./configure --enable-fuzzers CC=clang' >&2; exit 1
+	@echo 'make fuzz needs ./configure --enable-fuzzers CC=clang-22' >&2; exit 1
 endif

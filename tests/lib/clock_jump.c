@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 /* The function that is replaced. */
-#define REAL(name) ((__typeof__(&name))(uintptr_t)dlsym(RTLD_NEXT, #name))
+#define REAL(name) ((typeof(&name))(uintptr_t)dlsym(RTLD_NEXT, #name))
 
 static const volatile int64_t *later;
 

@@ -5,7 +5,6 @@
 #ifndef TESTS_LIB_ETCD_FAKE_H
 #define TESTS_LIB_ETCD_FAKE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef TESTS_LIB_ETCD_KV_H
 #define TESTS_LIB_ETCD_KV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

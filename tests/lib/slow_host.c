@@ -20,7 +20,6 @@
 #include <netdb.h>
 #include <poll.h>
 #include <pwd.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +30,7 @@
 #include <unistd.h>
 
 /* The function that is replaced. */
-#define REAL(name) ((__typeof__(&name))(uintptr_t)dlsym(RTLD_NEXT, #name))
+#define REAL(name) ((typeof(&name))(uintptr_t)dlsym(RTLD_NEXT, #name))
 
 static bool loop_runs;
 
@@ -187,7 +186,7 @@ int rename(const char *from, const char *to)
 __attribute__((destructor)) static void use_openssl_late(void)
 {
 	int (*init)(uint64_t, const void *) =
-		(__typeof__(init))(uintptr_t)dlsym(RTLD_DEFAULT, "OPENSSL_init_crypto");
+		(typeof(init))(uintptr_t)dlsym(RTLD_DEFAULT, "OPENSSL_init_crypto");
 
 	if (getenv("SLOW_HOST_EXIT") && init && !init(0, NULL))
 		abort();

@@ -7,7 +7,6 @@
 #define TESTS_LIB_SUITE_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -2,8 +2,6 @@
 #ifndef TESTS_LIB_TEST_CLOCK_H
 #define TESTS_LIB_TEST_CLOCK_H
 
-#include <stdbool.h>
-
 /* Set it in a test in which nothing happens in another process: waiting for a timer then takes no time. Other threads of
  * the test finish their work first. */
 extern bool test_clock_leaps;

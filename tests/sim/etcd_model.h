@@ -12,7 +12,6 @@
 #ifndef TESTS_SIM_ETCD_MODEL_H
 #define TESTS_SIM_ETCD_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

@@ -4,7 +4,6 @@
 #ifndef TESTS_SIM_KEYS_ETCD_H
 #define TESTS_SIM_KEYS_ETCD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

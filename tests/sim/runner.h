@@ -10,7 +10,6 @@
 #ifndef TESTS_SIM_RUNNER_H
 #define TESTS_SIM_RUNNER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define RUNNER_MODES_MAX     4

@@ -5,7 +5,6 @@
 #ifndef TESTS_SIM_SYNC_WORLD_H
 #define TESTS_SIM_SYNC_WORLD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

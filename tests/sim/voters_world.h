@@ -11,7 +11,6 @@
 #ifndef TESTS_SIM_VOTERS_WORLD_H
 #define TESTS_SIM_VOTERS_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/macros.h"

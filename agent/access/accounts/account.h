@@ -8,8 +8,6 @@
 #ifndef ACCOUNTS_ACCOUNT_H
 #define ACCOUNTS_ACCOUNT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "wire/json.h"
 

@@ -10,8 +10,6 @@
 #ifndef ACCOUNTS_ACCOUNTS_CHANGE_H
 #define ACCOUNTS_ACCOUNTS_CHANGE_H
 
-#include <stdbool.h>
-
 #include "accounts/accounts.h"
 
 #define ACCOUNTS_MAX 4096 /* users and user groups together */

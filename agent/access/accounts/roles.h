@@ -12,7 +12,6 @@
 #ifndef ACCOUNTS_ROLES_H
 #define ACCOUNTS_ROLES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

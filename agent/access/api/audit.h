@@ -6,7 +6,6 @@
 #ifndef API_AUDIT_H
 #define API_AUDIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/usec.h"

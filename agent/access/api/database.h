@@ -5,7 +5,6 @@
 #ifndef API_DATABASE_H
 #define API_DATABASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -5,8 +5,6 @@
 #ifndef API_FILE_H
 #define API_FILE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/list.h"
 #include "wire/json.h"

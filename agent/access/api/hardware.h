@@ -6,7 +6,6 @@
 #ifndef API_HARDWARE_H
 #define API_HARDWARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "api/server.h"

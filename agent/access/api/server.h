@@ -19,7 +19,6 @@
 #ifndef API_SERVER_H
 #define API_SERVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

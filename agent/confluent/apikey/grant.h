@@ -7,8 +7,6 @@
 #ifndef APIKEY_GRANT_H
 #define APIKEY_GRANT_H
 
-#include <stdbool.h>
-
 /* Whose hash the node has in the database. */
 enum grant_hash {
 	GRANT_HASH_FORMER, /* the one that it had when the request arrived, or still none */

@@ -13,7 +13,6 @@
 #ifndef APIKEY_HANDSHAKE_H
 #define APIKEY_HANDSHAKE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef APIKEY_SUBNET_H
 #define APIKEY_SUBNET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct subnet {

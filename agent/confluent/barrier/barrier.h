@@ -32,7 +32,6 @@
 #ifndef BARRIER_BARRIER_H
 #define BARRIER_BARRIER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "barrier/asker.h"

@@ -14,7 +14,6 @@
 #ifndef BARRIER_ROUNDS_H
 #define BARRIER_ROUNDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/list.h"

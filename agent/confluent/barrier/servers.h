@@ -16,7 +16,6 @@
 #ifndef BARRIER_SERVERS_H
 #define BARRIER_SERVERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef BARRIER_SERVERS_WATCH_H
 #define BARRIER_SERVERS_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire/json.h"

@@ -7,7 +7,6 @@
 #ifndef CONSOLELOG_LOG_LINES_H
 #define CONSOLELOG_LOG_LINES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

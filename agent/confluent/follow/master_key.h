@@ -13,8 +13,6 @@
 #ifndef FOLLOW_MASTER_KEY_H
 #define FOLLOW_MASTER_KEY_H
 
-#include <stdbool.h>
-
 #include "identity/runtime.h"
 
 struct master_key;

@@ -5,7 +5,6 @@
 #ifndef FOLLOW_OVERLAP_H
 #define FOLLOW_OVERLAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/list.h"

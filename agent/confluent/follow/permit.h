@@ -28,7 +28,6 @@
 #ifndef FOLLOW_PERMIT_H
 #define FOLLOW_PERMIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,8 +8,6 @@
 #ifndef FOLLOW_PIPES_H
 #define FOLLOW_PIPES_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct channel;

@@ -9,7 +9,6 @@
 #ifndef FOLLOW_VIEW_H
 #define FOLLOW_VIEW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -12,7 +12,6 @@
 #ifndef HARDWARE_BACKEND_H
 #define HARDWARE_BACKEND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -18,7 +18,6 @@
 #ifndef HARDWARE_FEED_NODES_H
 #define HARDWARE_FEED_NODES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef HARDWARE_FEED_VALUES_H
 #define HARDWARE_FEED_VALUES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

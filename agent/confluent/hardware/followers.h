@@ -10,7 +10,6 @@
 #ifndef HARDWARE_FOLLOWERS_H
 #define HARDWARE_FOLLOWERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct followers_row;

@@ -6,8 +6,6 @@
 #ifndef HARDWARE_HARDWARE_H
 #define HARDWARE_HARDWARE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "hardware/supply.h"
 #include "identity/runtime.h"

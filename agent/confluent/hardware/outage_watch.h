@@ -6,8 +6,6 @@
 #ifndef HARDWARE_OUTAGE_WATCH_H
 #define HARDWARE_OUTAGE_WATCH_H
 
-#include <stdbool.h>
-
 #include "identity/runtime.h"
 
 struct guard_client;

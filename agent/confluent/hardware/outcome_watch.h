@@ -6,8 +6,6 @@
 #ifndef HARDWARE_OUTCOME_WATCH_H
 #define HARDWARE_OUTCOME_WATCH_H
 
-#include <stdbool.h>
-
 #include "findings/dependencies.h"
 #include "hardware/outcomes.h"
 

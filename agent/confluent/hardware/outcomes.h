@@ -16,7 +16,6 @@
 #ifndef HARDWARE_OUTCOMES_H
 #define HARDWARE_OUTCOMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

@@ -13,7 +13,6 @@
 #ifndef HARDWARE_PROGRAM_H
 #define HARDWARE_PROGRAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "api/hardware.h"

@@ -11,8 +11,6 @@
 #ifndef HARDWARE_PROGRAM_SESSION_H
 #define HARDWARE_PROGRAM_SESSION_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct envelope;

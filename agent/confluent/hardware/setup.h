@@ -8,8 +8,6 @@
 #ifndef HARDWARE_SETUP_H
 #define HARDWARE_SETUP_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct conf;

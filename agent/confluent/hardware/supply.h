@@ -5,7 +5,6 @@
 #ifndef HARDWARE_SUPPLY_H
 #define HARDWARE_SUPPLY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -5,7 +5,6 @@
 #ifndef HARDWARE_TUNNEL_H
 #define HARDWARE_TUNNEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -14,7 +14,6 @@
 #ifndef INSTALLERS_INSTALLERS_H
 #define INSTALLERS_INSTALLERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef WING_WING_H
 #define WING_WING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

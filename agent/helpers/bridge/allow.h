@@ -9,7 +9,6 @@
 #ifndef BRIDGE_ALLOW_H
 #define BRIDGE_ALLOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

@@ -14,8 +14,6 @@
 #ifndef BRIDGE_CONSOLE_H
 #define BRIDGE_CONSOLE_H
 
-#include <stdbool.h>
-
 #include "wire/json.h"
 
 struct console;

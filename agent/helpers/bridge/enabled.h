@@ -5,8 +5,6 @@
 #ifndef BRIDGE_ENABLED_H
 #define BRIDGE_ENABLED_H
 
-#include <stdbool.h>
-
 #define BRIDGE_MASTER_KEY_FILE "confluent-master.key"
 
 struct conf;

@@ -36,7 +36,6 @@
 #ifndef BRIDGE_MESSAGE_H
 #define BRIDGE_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

@@ -12,7 +12,6 @@
 #ifndef BRIDGE_MIRROR_H
 #define BRIDGE_MIRROR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

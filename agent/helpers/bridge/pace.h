@@ -14,7 +14,6 @@
 #ifndef BRIDGE_PACE_H
 #define BRIDGE_PACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/list.h"

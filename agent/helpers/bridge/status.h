@@ -5,7 +5,6 @@
 #ifndef BRIDGE_STATUS_H
 #define BRIDGE_STATUS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -5,8 +5,6 @@
 #ifndef BRIDGE_TRANSLATE_H
 #define BRIDGE_TRANSLATE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "wire/json.h"
 

@@ -13,8 +13,6 @@
 #ifndef GUARD_CLIENT_H
 #define GUARD_CLIENT_H
 
-#include <stdbool.h>
-
 #include "base/macros.h"
 #include "base/usec.h"
 

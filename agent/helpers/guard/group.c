@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -35,7 +34,7 @@ static const char *const hierarchies[] = {
 struct folders {
 	int fd;
 	ssize_t len, at;
-	char piece[PIECE] __attribute__((aligned(8)));
+	alignas(8) char piece[PIECE];
 };
 
 static int group_open_folder(int parent, const char *name)

@@ -16,8 +16,6 @@
 #ifndef SUPERVISOR_CLIENT_H
 #define SUPERVISOR_CLIENT_H
 
-#include <stdbool.h>
-
 #include "supervisor/status.h"
 
 struct conf;

@@ -7,8 +7,6 @@
 #ifndef SUPERVISOR_DATA_VERSION_H
 #define SUPERVISOR_DATA_VERSION_H
 
-#include <stdbool.h>
-
 #include "core/etcd_version.h"
 
 /* The cluster's version, as "3.5.0", in a snapshot or in member/snap/db. Reads a few pages. False: ret is unchanged. */

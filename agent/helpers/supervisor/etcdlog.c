@@ -1,7 +1,6 @@
 #include "config.h"
 #include "supervisor/etcdlog.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/buf.h"

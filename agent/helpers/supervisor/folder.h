@@ -7,7 +7,6 @@
 #ifndef SUPERVISOR_FOLDER_H
 #define SUPERVISOR_FOLDER_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "base/err.h"

@@ -22,7 +22,7 @@
 /* A package links its etcd into a folder for that minor version, which stays when another package replaces it. */
 static const char *const system_folders[] = {"/usr/bin", "/usr/sbin", "/usr/local/bin",
 	"/usr/local/sbin", ETCD_BUNDLED, ETCD_BUNDLED "/kept-3.5", ETCD_BUNDLED "/kept-3.6", NULL};
-_Static_assert(ARRAY_SIZE(system_folders) - 1 <= ETCD_PROGRAMS_MAX, "each folder is searched");
+static_assert(ARRAY_SIZE(system_folders) - 1 <= ETCD_PROGRAMS_MAX, "each folder is searched");
 
 /* A place where etcd may be. */
 struct candidate {

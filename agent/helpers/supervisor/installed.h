@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_INSTALLED_H
 #define SUPERVISOR_INSTALLED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

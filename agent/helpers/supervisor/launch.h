@@ -4,7 +4,6 @@
 #ifndef SUPERVISOR_LAUNCH_H
 #define SUPERVISOR_LAUNCH_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/err.h"

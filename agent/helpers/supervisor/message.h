@@ -11,7 +11,6 @@
 #ifndef SUPERVISOR_MESSAGE_H
 #define SUPERVISOR_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -6,7 +6,6 @@
 #define SUPERVISOR_PROCESS_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/err.h"

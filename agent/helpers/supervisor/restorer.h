@@ -5,8 +5,6 @@
 #ifndef SUPERVISOR_RESTORER_H
 #define SUPERVISOR_RESTORER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct installed;

@@ -5,7 +5,6 @@
 #ifndef SUPERVISOR_SERVER_H
 #define SUPERVISOR_SERVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

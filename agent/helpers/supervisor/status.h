@@ -4,7 +4,6 @@
 #ifndef SUPERVISOR_STATUS_H
 #define SUPERVISOR_STATUS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/usec.h"

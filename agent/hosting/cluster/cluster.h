@@ -17,8 +17,6 @@
 #ifndef CLUSTER_CLUSTER_H
 #define CLUSTER_CLUSTER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "identity/runtime.h"
 #include "record/etcd_records.h"

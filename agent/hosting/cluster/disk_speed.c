@@ -1,7 +1,6 @@
 #include "config.h"
 #include "cluster/disk_speed.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 

@@ -4,7 +4,6 @@
 #ifndef CLUSTER_FILES_H
 #define CLUSTER_FILES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -6,8 +6,6 @@
 #ifndef CLUSTER_HOST_H
 #define CLUSTER_HOST_H
 
-#include <stdbool.h>
-
 #include "identity/runtime.h"
 #include "record/etcd_records.h"
 

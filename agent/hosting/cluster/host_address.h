@@ -11,8 +11,6 @@
 #ifndef CLUSTER_HOST_ADDRESS_H
 #define CLUSTER_HOST_ADDRESS_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 #include "core/home.h"
 #include "record/etcd_records.h"

@@ -10,7 +10,6 @@
 #ifndef CLUSTER_HOST_ATTEMPTS_H
 #define CLUSTER_HOST_ATTEMPTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

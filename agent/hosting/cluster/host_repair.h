@@ -18,7 +18,6 @@
 #ifndef CLUSTER_HOST_REPAIR_H
 #define CLUSTER_HOST_REPAIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #ifndef CLUSTER_LOCAL_H
 #define CLUSTER_LOCAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

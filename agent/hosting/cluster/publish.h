@@ -8,7 +8,6 @@
 #ifndef CLUSTER_PUBLISH_H
 #define CLUSTER_PUBLISH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct etcd_txn;

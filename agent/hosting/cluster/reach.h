@@ -9,8 +9,6 @@
 #ifndef CLUSTER_REACH_H
 #define CLUSTER_REACH_H
 
-#include <stdbool.h>
-
 #include "record/etcd_records.h"
 
 /* cluster_reach_why() of the first test, while it runs */

@@ -2,7 +2,6 @@
 #include "cluster/revoked.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/log.h"

@@ -8,7 +8,6 @@
 #ifndef CLUSTER_REWRITE_H
 #define CLUSTER_REWRITE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/usec.h"

@@ -8,8 +8,6 @@
 #ifndef CLUSTER_SILENT_H
 #define CLUSTER_SILENT_H
 
-#include <stdbool.h>
-
 #include "record/etcd_records.h"
 
 struct cluster_silent;

@@ -8,8 +8,6 @@
 #ifndef CLUSTER_SNAPSHOTS_H
 #define CLUSTER_SNAPSHOTS_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 #include "identity/runtime.h"
 #include "record/etcd_records.h"

@@ -518,7 +518,7 @@ void builtin_etcd_free(struct builtin_etcd *e)
 #define RESUME_TIMEOUT	(15 * USEC_PER_SEC)
 #define NETWORK_TIMEOUT (300 * USEC_PER_SEC)
 
-_Static_assert(PEERS_IDS_MAX > ETCD_RECORD_MEMBERS_MAX, "the members, and this server's marker");
+static_assert(PEERS_IDS_MAX > ETCD_RECORD_MEMBERS_MAX, "the members, and this server's marker");
 
 /* The servers that were given up may have been repaired since the rescue was interrupted, and this server's network may come
  * up later than its agent. */

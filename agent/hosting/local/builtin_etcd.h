@@ -8,8 +8,6 @@
 #ifndef LOCAL_BUILTIN_ETCD_H
 #define LOCAL_BUILTIN_ETCD_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "core/sm.h"
 #include "member/own_etcd.h"

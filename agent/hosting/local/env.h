@@ -4,8 +4,6 @@
 #ifndef LOCAL_ENV_H
 #define LOCAL_ENV_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "identity/runtime.h"
 

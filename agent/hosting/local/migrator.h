@@ -10,7 +10,6 @@
 #ifndef LOCAL_MIGRATOR_H
 #define LOCAL_MIGRATOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -5,8 +5,6 @@
 #ifndef LOCAL_PEERING_H
 #define LOCAL_PEERING_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 struct builtin_etcd;

@@ -17,7 +17,6 @@
 #ifndef MIGRATION_MIGRATION_H
 #define MIGRATION_MIGRATION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -11,7 +11,6 @@
 #ifndef MIGRATION_MIGRATION_FENCE_H
 #define MIGRATION_MIGRATION_FENCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

@@ -2,7 +2,6 @@
 #include "migration/transfer.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/mem.h"

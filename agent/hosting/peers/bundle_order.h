@@ -8,7 +8,6 @@
 #ifndef PEERS_BUNDLE_ORDER_H
 #define PEERS_BUNDLE_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct bundle;

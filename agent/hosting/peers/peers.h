@@ -15,7 +15,6 @@
 #ifndef PEERS_PEERS_H
 #define PEERS_PEERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -4,8 +4,6 @@
 #ifndef PEERS_PLACES_H
 #define PEERS_PLACES_H
 
-#include <stdbool.h>
-
 #include "base/name.h"
 
 struct bundle;

@@ -10,7 +10,6 @@
 #ifndef PEERS_SNAPSHOT_FILE_H
 #define PEERS_SNAPSHOT_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef PEERS_SNAPSHOT_LIST_H
 #define PEERS_SNAPSHOT_LIST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -5,7 +5,6 @@
 #ifndef PEERS_SOURCE_CHECK_H
 #define PEERS_SOURCE_CHECK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

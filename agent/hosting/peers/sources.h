@@ -12,7 +12,6 @@
 #ifndef PEERS_SOURCES_H
 #define PEERS_SOURCES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -20,8 +20,6 @@
 #ifndef RESCUE_RESCUE_H
 #define RESCUE_RESCUE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "identity/runtime.h"
 #include "wire/json.h"

@@ -5,7 +5,6 @@
 #ifndef RESCUE_RESCUE_PLAN_H
 #define RESCUE_RESCUE_PLAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

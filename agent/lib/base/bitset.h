@@ -6,7 +6,6 @@
 #ifndef BASE_BITSET_H
 #define BASE_BITSET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

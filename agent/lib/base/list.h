@@ -6,8 +6,6 @@
 #ifndef BASE_LIST_H
 #define BASE_LIST_H
 
-#include <stdbool.h>
-
 #include "base/macros.h"
 
 struct list {
@@ -61,14 +59,14 @@ static inline void list_del(struct list *l)
 	(list_empty(head) ? NULL : list_entry((head)->next, type, member))
 
 #define list_foreach(it, head, member)                                                             \
-	for ((it) = list_entry((head)->next, __typeof__(*(it)), member); &(it)->member != (head);  \
-		(it) = list_entry((it)->member.next, __typeof__(*(it)), member))
+	for ((it) = list_entry((head)->next, typeof(*(it)), member); &(it)->member != (head);      \
+		(it) = list_entry((it)->member.next, typeof(*(it)), member))
 
 /* The loop body may delete the current element, but no other. */
 #define list_foreach_safe(it, tmp, head, member)                                                   \
-	for ((it) = list_entry((head)->next, __typeof__(*(it)), member),                           \
-	    (tmp) = list_entry((it)->member.next, __typeof__(*(it)), member);                      \
+	for ((it) = list_entry((head)->next, typeof(*(it)), member),                               \
+	    (tmp) = list_entry((it)->member.next, typeof(*(it)), member);                          \
 		&(it)->member != (head);                                                           \
-		(it) = (tmp), (tmp) = list_entry((tmp)->member.next, __typeof__(*(it)), member))
+		(it) = (tmp), (tmp) = list_entry((tmp)->member.next, typeof(*(it)), member))
 
 #endif

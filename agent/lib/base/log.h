@@ -9,8 +9,6 @@
 #ifndef BASE_LOG_H
 #define BASE_LOG_H
 
-#include <stdbool.h>
-
 #include "base/macros.h"
 #include "base/usec.h"
 

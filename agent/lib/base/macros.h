@@ -21,7 +21,7 @@
  * ownership uses it. */
 #define TAKE(ptr)                                                                                  \
 	__extension__({                                                                            \
-		__typeof__(ptr) take_tmp_ = (ptr);                                                 \
+		typeof(ptr) take_tmp_ = (ptr);                                                     \
 		(ptr) = NULL;                                                                      \
 		take_tmp_;                                                                         \
 	})

@@ -7,7 +7,6 @@
 #define BASE_MEM_H
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdlib.h>
 

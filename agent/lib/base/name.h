@@ -10,7 +10,6 @@
 #ifndef BASE_NAME_H
 #define BASE_NAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

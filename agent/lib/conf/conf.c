@@ -12,7 +12,6 @@
 
 #include <errno.h>
 #include <libconfig.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <strings.h>

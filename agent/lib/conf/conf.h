@@ -15,7 +15,6 @@
 #ifndef CONF_CONF_H
 #define CONF_CONF_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/types.h>

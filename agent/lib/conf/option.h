@@ -5,7 +5,6 @@
 #ifndef CONF_OPTION_H
 #define CONF_OPTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

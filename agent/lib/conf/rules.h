@@ -8,7 +8,7 @@
 
 #include "conf/conf.h"
 
-_Static_assert(CONF_OPTIONS <= 64, "a bit for each option");
+static_assert(CONF_OPTIONS <= 64, "a bit for each option");
 
 /* Checks options that need or exclude each other. refused: options with a wrong value, one bit for each enum conf_id.
  * They are left out here, so that one mistake is reported once. */

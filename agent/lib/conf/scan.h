@@ -4,7 +4,6 @@
 #ifndef CONF_SCAN_H
 #define CONF_SCAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "conf/conf.h"

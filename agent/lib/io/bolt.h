@@ -6,7 +6,6 @@
 #ifndef IO_BOLT_H
 #define IO_BOLT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

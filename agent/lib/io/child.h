@@ -10,7 +10,6 @@
 #ifndef IO_CHILD_H
 #define IO_CHILD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -23,7 +23,6 @@
 #ifndef IO_HTTP_H
 #define IO_HTTP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

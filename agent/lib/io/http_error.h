@@ -5,7 +5,6 @@
 #define IO_HTTP_ERROR_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/usec.h"

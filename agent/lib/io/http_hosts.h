@@ -12,7 +12,6 @@
 #define IO_HTTP_HOSTS_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/list.h"

@@ -10,7 +10,6 @@
 #define IO_HTTP_POOL_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/list.h"

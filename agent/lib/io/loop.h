@@ -15,8 +15,6 @@
 #ifndef IO_LOOP_H
 #define IO_LOOP_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/usec.h"
 

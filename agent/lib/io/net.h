@@ -4,7 +4,6 @@
 #ifndef IO_NET_H
 #define IO_NET_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 #include <sys/types.h>
 

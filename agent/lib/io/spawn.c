@@ -33,7 +33,7 @@ enum { GIVEN_MAX = 4 }; /* the program gets descriptors below this number only *
 
 static int spawn_close_all_on_exec(void)
 {
-	char piece[2048] __attribute__((aligned(8)));
+	alignas(8) char piece[2048];
 	int folder = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	long len = -1;
 

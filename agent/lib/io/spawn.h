@@ -6,7 +6,6 @@
 #define IO_SPAWN_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct spawn_options {

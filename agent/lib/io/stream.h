@@ -24,7 +24,6 @@
 #ifndef IO_STREAM_H
 #define IO_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

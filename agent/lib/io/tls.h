@@ -17,7 +17,6 @@
 #ifndef IO_TLS_H
 #define IO_TLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -9,7 +9,6 @@
 #ifndef IO_TLS_IO_H
 #define IO_TLS_IO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -12,8 +12,6 @@
 #ifndef IO_WORKER_H
 #define IO_WORKER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"

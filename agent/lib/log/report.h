@@ -8,8 +8,6 @@
 #ifndef LOG_REPORT_H
 #define LOG_REPORT_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 struct loop;

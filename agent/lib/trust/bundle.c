@@ -69,7 +69,7 @@ static const struct bundle_field bundle_fields[] = {
 		.format = 3, .count = offsetof(struct bundle, member_count)},
 };
 
-_Static_assert(BUNDLE_ENDPOINTS_MAX == BUNDLE_LIST_MAX && BUNDLE_MEMBERS_MAX == BUNDLE_LIST_MAX,
+static_assert(BUNDLE_ENDPOINTS_MAX == BUNDLE_LIST_MAX && BUNDLE_MEMBERS_MAX == BUNDLE_LIST_MAX,
 	"all lists have the same limit");
 
 static void *bundle_value_of(const struct bundle *b, const struct bundle_field *f)

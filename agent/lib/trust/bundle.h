@@ -40,7 +40,6 @@
 #ifndef TRUST_BUNDLE_H
 #define TRUST_BUNDLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

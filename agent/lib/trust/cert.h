@@ -6,7 +6,6 @@
 #ifndef TRUST_CERT_H
 #define TRUST_CERT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -1,8 +1,6 @@
 #include "config.h"
 #include "trust/digest.h"
 
-#include <stdbool.h>
-
 #include <openssl/evp.h>
 
 #include "base/b64.h"

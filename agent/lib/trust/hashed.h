@@ -8,8 +8,6 @@
 #ifndef TRUST_HASHED_H
 #define TRUST_HASHED_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 #define HASHED_VALUE_MAX 511 /* bytes of a password; the limit of crypt(3) */

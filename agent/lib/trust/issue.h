@@ -5,7 +5,6 @@
 #ifndef TRUST_ISSUE_H
 #define TRUST_ISSUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include <openssl/evp.h>

@@ -16,7 +16,6 @@
 #ifndef TRUST_KEYSET_H
 #define TRUST_KEYSET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

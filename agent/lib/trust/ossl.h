@@ -5,7 +5,6 @@
 #ifndef TRUST_OSSL_H
 #define TRUST_OSSL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include <openssl/bio.h>

@@ -15,8 +15,6 @@
 #ifndef TRUST_PRIVKEY_H
 #define TRUST_PRIVKEY_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct privkey;

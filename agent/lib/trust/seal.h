@@ -14,7 +14,6 @@
 #ifndef TRUST_SEAL_H
 #define TRUST_SEAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

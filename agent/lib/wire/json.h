@@ -21,7 +21,6 @@
 #ifndef WIRE_JSON_H
 #define WIRE_JSON_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

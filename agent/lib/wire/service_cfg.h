@@ -5,7 +5,6 @@
 #ifndef WIRE_SERVICE_CFG_H
 #define WIRE_SERVICE_CFG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -14,7 +14,6 @@
 #ifndef CORE_ATTEMPT_H
 #define CORE_ATTEMPT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

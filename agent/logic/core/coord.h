@@ -35,7 +35,6 @@
 #ifndef CORE_COORD_H
 #define CORE_COORD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

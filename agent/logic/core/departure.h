@@ -5,8 +5,6 @@
 #ifndef CORE_DEPARTURE_H
 #define CORE_DEPARTURE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/usec.h"
 

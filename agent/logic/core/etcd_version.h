@@ -12,7 +12,6 @@
 #ifndef CORE_ETCD_VERSION_H
 #define CORE_ETCD_VERSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

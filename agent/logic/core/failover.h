@@ -29,7 +29,6 @@
 #ifndef CORE_FAILOVER_H
 #define CORE_FAILOVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

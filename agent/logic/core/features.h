@@ -8,8 +8,6 @@
 #ifndef CORE_FEATURES_H
 #define CORE_FEATURES_H
 
-#include <stdbool.h>
-
 struct roster_member;
 
 enum feature {

@@ -18,8 +18,6 @@
 #ifndef CORE_HANDOVER_H
 #define CORE_HANDOVER_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 #define HANDOVER_CLOSE (500 * USEC_PER_MSEC)

@@ -10,7 +10,6 @@
 #ifndef CORE_HOME_H
 #define CORE_HOME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

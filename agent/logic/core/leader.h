@@ -15,7 +15,6 @@
 #ifndef CORE_LEADER_H
 #define CORE_LEADER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

@@ -17,7 +17,6 @@
 #ifndef CORE_LEASE_H
 #define CORE_LEASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

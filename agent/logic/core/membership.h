@@ -18,7 +18,6 @@
 #ifndef CORE_MEMBERSHIP_H
 #define CORE_MEMBERSHIP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

@@ -15,8 +15,6 @@
 #ifndef CORE_OUTAGE_H
 #define CORE_OUTAGE_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 /* The grace time is half of the delay, and this at most. */

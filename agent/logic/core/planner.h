@@ -49,7 +49,6 @@
 #ifndef CORE_PLANNER_H
 #define CORE_PLANNER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

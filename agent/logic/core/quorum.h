@@ -12,8 +12,6 @@
 #ifndef CORE_QUORUM_H
 #define CORE_QUORUM_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 #include "core/sm.h"
 

@@ -29,7 +29,6 @@
 #ifndef CORE_REKEY_H
 #define CORE_REKEY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/name.h"

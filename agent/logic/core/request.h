@@ -30,7 +30,6 @@
 #ifndef CORE_REQUEST_H
 #define CORE_REQUEST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/name.h"

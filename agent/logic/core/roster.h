@@ -14,7 +14,6 @@
 #ifndef CORE_ROSTER_H
 #define CORE_ROSTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/name.h"

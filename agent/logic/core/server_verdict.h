@@ -21,7 +21,6 @@
 #ifndef CORE_SERVER_VERDICT_H
 #define CORE_SERVER_VERDICT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

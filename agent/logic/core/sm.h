@@ -12,8 +12,6 @@
 #ifndef CORE_SM_H
 #define CORE_SM_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "base/macros.h"
 #include "base/usec.h"

@@ -17,7 +17,6 @@
 #ifndef CORE_STOPPING_H
 #define CORE_STOPPING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -26,7 +26,6 @@
 #ifndef CORE_VOTERS_H
 #define CORE_VOTERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

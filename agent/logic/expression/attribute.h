@@ -9,7 +9,6 @@
 #ifndef EXPRESSION_ATTRIBUTE_H
 #define EXPRESSION_ATTRIBUTE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -7,7 +7,6 @@
 #ifndef EXPRESSION_EXPRESSION_H
 #define EXPRESSION_EXPRESSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -6,7 +6,6 @@
 #include "expression/expression_field.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #include "expression/expression_format.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

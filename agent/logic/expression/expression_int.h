@@ -7,7 +7,6 @@
 #ifndef EXPRESSION_EXPRESSION_INT_H
 #define EXPRESSION_EXPRESSION_INT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef EXPRESSION_EXPRESSION_TEXT_H
 #define EXPRESSION_EXPRESSION_TEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef EXPRESSION_EXPRESSION_VALUE_H
 #define EXPRESSION_EXPRESSION_VALUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -7,7 +7,6 @@
 #ifndef FINDINGS_DEPENDENCIES_H
 #define FINDINGS_DEPENDENCIES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

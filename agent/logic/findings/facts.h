@@ -5,7 +5,6 @@
 #ifndef FINDINGS_FACTS_H
 #define FINDINGS_FACTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

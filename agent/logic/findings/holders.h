@@ -7,7 +7,6 @@
 #ifndef FINDINGS_HOLDERS_H
 #define FINDINGS_HOLDERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/usec.h"

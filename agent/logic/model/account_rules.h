@@ -2,8 +2,6 @@
 #ifndef MODEL_ACCOUNT_RULES_H
 #define MODEL_ACCOUNT_RULES_H
 
-#include <stdbool.h>
-
 #define ACCOUNT_BUILT_IN_ROLES "Administrator", "Operator", "Monitor", "Stub"
 
 /* Returns false for a role that the site defines, and for NULL. */

@@ -21,7 +21,6 @@
 #ifndef MODEL_DB_H
 #define MODEL_DB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,6 @@
 #ifndef MODEL_DB_PRIVATE_H
 #define MODEL_DB_PRIVATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

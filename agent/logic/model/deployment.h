@@ -17,7 +17,6 @@
 #ifndef MODEL_DEPLOYMENT_H
 #define MODEL_DEPLOYMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define APIKEY_HASH   "crypted.selfapikey"

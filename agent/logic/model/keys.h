@@ -6,7 +6,6 @@
 #ifndef MODEL_KEYS_H
 #define MODEL_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define KEY_COLLECTIVE "collective"

@@ -1,7 +1,6 @@
 #include "config.h"
 #include "noderange/natsort.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -11,7 +11,6 @@
 #ifndef NODERANGE_NODERANGE_H
 #define NODERANGE_NODERANGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

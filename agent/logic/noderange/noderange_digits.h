@@ -9,7 +9,6 @@
 #ifndef NODERANGE_NODERANGE_DIGITS_H
 #define NODERANGE_NODERANGE_DIGITS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef NODERANGE_NODERANGE_LEX_H
 #define NODERANGE_NODERANGE_LEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

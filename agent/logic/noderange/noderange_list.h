@@ -7,7 +7,6 @@
 #ifndef NODERANGE_NODERANGE_LIST_H
 #define NODERANGE_NODERANGE_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,7 @@
 #include "config.h"
 #include "noderange/noderange_walk.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -208,7 +209,7 @@ size_t noderange_walk_total(const struct noderange_walk *walk)
 	for (size_t i = 0; i < walk->n; i++) {
 		if (!walk->parts[i].count)
 			return 0;
-		if (__builtin_mul_overflow(total, walk->parts[i].count, &total))
+		if (ckd_mul(&total, total, walk->parts[i].count))
 			total = NODERANGE_MANY;
 	}
 	return total;

@@ -28,7 +28,6 @@
 #ifndef PLAN_BACKUP_H
 #define PLAN_BACKUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,8 +11,6 @@
 #ifndef PLAN_BACKUP_EDIT_H
 #define PLAN_BACKUP_EDIT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 #define BACKUP_EDIT_MARK   "unedited" /* beside "value", "expression" or "role" */

@@ -11,7 +11,6 @@
 #ifndef PLAN_CARRYOVER_H
 #define PLAN_CARRYOVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct comeback_held;

@@ -16,7 +16,6 @@
 #ifndef PLAN_COMEBACK_H
 #define PLAN_COMEBACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct db;

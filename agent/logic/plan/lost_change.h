@@ -11,7 +11,6 @@
 #ifndef PLAN_LOST_CHANGE_H
 #define PLAN_LOST_CHANGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* If nothing is known of the fork, both revisions are 0. Then only keys that the database lacks come back. */

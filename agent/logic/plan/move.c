@@ -8,7 +8,6 @@
 #include "plan/move.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "model/db_private.h"

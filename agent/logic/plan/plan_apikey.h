@@ -5,7 +5,6 @@
 #ifndef PLAN_PLAN_APIKEY_H
 #define PLAN_PLAN_APIKEY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "model/deployment.h"

@@ -4,7 +4,6 @@
 #ifndef PLAN_PLAN_OBJECTS_H
 #define PLAN_PLAN_OBJECTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct plan;

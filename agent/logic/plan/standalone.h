@@ -10,7 +10,6 @@
 #ifndef PLAN_STANDALONE_H
 #define PLAN_STANDALONE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

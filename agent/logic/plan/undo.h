@@ -21,7 +21,6 @@
 #ifndef PLAN_UNDO_H
 #define PLAN_UNDO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

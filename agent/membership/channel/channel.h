@@ -21,8 +21,6 @@
 #ifndef CHANNEL_CHANNEL_H
 #define CHANNEL_CHANNEL_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/name.h"
 #include "base/usec.h"

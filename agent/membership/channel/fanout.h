@@ -11,8 +11,6 @@
 #ifndef CHANNEL_FANOUT_H
 #define CHANNEL_FANOUT_H
 
-#include <stdbool.h>
-
 #include "base/list.h"
 #include "base/name.h"
 #include "base/usec.h"

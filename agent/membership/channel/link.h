@@ -16,7 +16,6 @@
 #ifndef CHANNEL_LINK_H
 #define CHANNEL_LINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -7,8 +7,6 @@
 #ifndef CHANNEL_SUBJECT_H
 #define CHANNEL_SUBJECT_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "wire/json.h"
 

@@ -1,7 +1,6 @@
 #include "config.h"
 #include "enroll/hello.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define RECORD_HEADER	   5

@@ -12,7 +12,6 @@
 #ifndef ENROLL_INVITATION_FILE_H
 #define ENROLL_INVITATION_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

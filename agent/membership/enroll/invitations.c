@@ -12,7 +12,6 @@
 #include "enroll/invitations.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>

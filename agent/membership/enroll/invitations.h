@@ -29,7 +29,6 @@
 #ifndef ENROLL_INVITATIONS_H
 #define ENROLL_INVITATIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,6 @@
 #ifndef ENROLL_MESSAGE_H
 #define ENROLL_MESSAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

@@ -18,7 +18,6 @@
 #ifndef ENROLL_SERVER_H
 #define ENROLL_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef EVENTS_EVENT_H
 #define EVENTS_EVENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

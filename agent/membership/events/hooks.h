@@ -24,8 +24,6 @@
 #ifndef EVENTS_HOOKS_H
 #define EVENTS_HOOKS_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 #include "wire/json.h"
 

@@ -12,7 +12,6 @@
 #ifndef EVENTS_MANAGER_CHANGES_H
 #define EVENTS_MANAGER_CHANGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,7 +14,6 @@
 #ifndef FAILOVER_NODE_SCAN_H
 #define FAILOVER_NODE_SCAN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

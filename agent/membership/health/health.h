@@ -5,8 +5,6 @@
 #ifndef HEALTH_HEALTH_H
 #define HEALTH_HEALTH_H
 
-#include <stdbool.h>
-
 struct etcd_health;
 struct etcd_usage;
 struct health;

@@ -16,7 +16,6 @@
 #ifndef MEMBER_CLUSTER_IDENTITY_H
 #define MEMBER_CLUSTER_IDENTITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

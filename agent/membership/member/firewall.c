@@ -2,7 +2,6 @@
 #include "member/firewall.h"
 
 #include <arpa/inet.h>
-#include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
 

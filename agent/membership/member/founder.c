@@ -2,7 +2,6 @@
 #include "member/founder.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -6,8 +6,6 @@
 #ifndef MEMBER_FOUNDER_H
 #define MEMBER_FOUNDER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/list.h"
 

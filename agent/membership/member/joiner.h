@@ -16,8 +16,6 @@
 #ifndef MEMBER_JOINER_H
 #define MEMBER_JOINER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/name.h"
 #include "identity/runtime.h"

@@ -13,7 +13,6 @@
 #ifndef MEMBER_MEMBER_H
 #define MEMBER_MEMBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -10,7 +10,6 @@
 #ifndef MEMBER_MOVING_H
 #define MEMBER_MOVING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "etcd/codec.h"

@@ -7,7 +7,6 @@
 #ifndef MEMBER_REACH_H
 #define MEMBER_REACH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/usec.h"

@@ -6,8 +6,6 @@
 #ifndef MEMBER_RENEWAL_H
 #define MEMBER_RENEWAL_H
 
-#include <stdbool.h>
-
 struct member;
 struct renewal;
 struct runtime;

@@ -14,7 +14,6 @@
 #ifndef MEMBER_STATE_H
 #define MEMBER_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -7,7 +7,6 @@
 #ifndef MEMBER_WATCH_DISPATCH_H
 #define MEMBER_WATCH_DISPATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "core/coord.h"

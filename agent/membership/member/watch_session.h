@@ -21,7 +21,6 @@
 #ifndef MEMBER_WATCH_SESSION_H
 #define MEMBER_WATCH_SESSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

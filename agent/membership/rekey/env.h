@@ -5,8 +5,6 @@
 #ifndef REKEY_ENV_H
 #define REKEY_ENV_H
 
-#include <stdbool.h>
-
 struct keyring;
 struct member;
 struct runtime;

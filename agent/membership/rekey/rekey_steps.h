@@ -5,7 +5,6 @@
 #ifndef REKEY_REKEY_STEPS_H
 #define REKEY_REKEY_STEPS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -11,7 +11,6 @@
 #ifndef REKEY_REKEYER_H
 #define REKEY_REKEYER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -16,7 +16,6 @@
 #ifndef REKEY_RESEAL_H
 #define REKEY_RESEAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

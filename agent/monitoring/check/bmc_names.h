@@ -6,7 +6,6 @@
 #ifndef CHECK_BMC_NAMES_H
 #define CHECK_BMC_NAMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire/json.h"

@@ -8,7 +8,6 @@
 #ifndef CHECK_DIFFERENCES_H
 #define CHECK_DIFFERENCES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "wire/json.h"

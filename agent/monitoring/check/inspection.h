@@ -5,7 +5,6 @@
 #define CHECK_INSPECTION_H
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

@@ -5,8 +5,6 @@
 #ifndef CHECK_NAME_SURVEY_H
 #define CHECK_NAME_SURVEY_H
 
-#include <stdbool.h>
-
 #include "io/loop.h"
 
 struct check;

@@ -7,7 +7,6 @@
 #ifndef CHECK_PENDING_H
 #define CHECK_PENDING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "wire/json.h"

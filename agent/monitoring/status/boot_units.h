@@ -7,8 +7,6 @@
 #ifndef STATUS_BOOT_UNITS_H
 #define STATUS_BOOT_UNITS_H
 
-#include <stdbool.h>
-
 #define BOOT_UNITS_MAX 512
 
 /* Each is a list of names with blanks between them, or "". */

@@ -148,7 +148,7 @@ static void watch_external_etcd(const struct dependency_watch *w, struct gather 
 {
 	struct etcd_status status;
 
-	_Static_assert(ETCD_ENDPOINTS_MAX <= ENDPOINT_FACTS_MAX, "each endpoint has its facts");
+	static_assert(ETCD_ENDPOINTS_MAX <= ENDPOINT_FACTS_MAX, "each endpoint has its facts");
 	if (w->env->rt->identity->bundle->own_etcd)
 		return;
 	etcd_poll_certificates(member_etcd(g->member));

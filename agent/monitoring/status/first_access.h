@@ -5,8 +5,6 @@
 #ifndef STATUS_FIRST_ACCESS_H
 #define STATUS_FIRST_ACCESS_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 struct etcd_facts;

@@ -7,8 +7,6 @@
 #ifndef STATUS_LOCAL_FILES_H
 #define STATUS_LOCAL_FILES_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 struct dependencies;

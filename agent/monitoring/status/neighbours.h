@@ -15,8 +15,6 @@
 #ifndef STATUS_NEIGHBOURS_H
 #define STATUS_NEIGHBOURS_H
 
-#include <stdbool.h>
-
 #include "base/usec.h"
 
 struct dependencies;

@@ -8,8 +8,6 @@
 #ifndef STATUS_STARTUP_H
 #define STATUS_STARTUP_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 /* What has to be repaired after a failure. */

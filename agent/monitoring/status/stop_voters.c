@@ -23,7 +23,7 @@
 #include "record/orders.h"
 #include "status/parts.h"
 
-_Static_assert(STOPPING_ETCD_MAX >= ETCD_MEMBERS_MAX, "room for all of etcd's members");
+static_assert(STOPPING_ETCD_MAX >= ETCD_MEMBERS_MAX, "room for all of etcd's members");
 
 /* ---- which server an etcd member runs on ---- */
 

@@ -5,7 +5,6 @@
 #ifndef WEB_METRICS_H
 #define WEB_METRICS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"

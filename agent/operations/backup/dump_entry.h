@@ -12,7 +12,6 @@
 #ifndef COMMAND_DUMP_ENTRY_H
 #define COMMAND_DUMP_ENTRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "wire/json.h"

@@ -12,7 +12,6 @@
 #ifndef COMMAND_RESTORE_ENTRY_H
 #define COMMAND_RESTORE_ENTRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "wire/json.h"

@@ -7,7 +7,6 @@
 #ifndef COMMAND_RESTORE_KEYS_H
 #define COMMAND_RESTORE_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -8,8 +8,6 @@
 #ifndef BACKUP_RESTORE_LOST_H
 #define BACKUP_RESTORE_LOST_H
 
-#include <stdbool.h>
-
 #include "wire/json.h"
 
 struct command_env;

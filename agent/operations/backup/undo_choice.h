@@ -11,7 +11,6 @@
 #ifndef BACKUP_UNDO_CHOICE_H
 #define BACKUP_UNDO_CHOICE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -10,8 +10,6 @@
 #ifndef COMMAND_COMMAND_H
 #define COMMAND_COMMAND_H
 
-#include <stdbool.h>
-
 #include "api/database.h"
 #include "api/server.h"
 #include "member/founder.h"

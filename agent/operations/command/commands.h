@@ -5,8 +5,6 @@
 #ifndef COMMAND_COMMANDS_H
 #define COMMAND_COMMANDS_H
 
-#include <stdbool.h>
-
 #include "api/server.h"
 
 struct command_env;

@@ -4,7 +4,6 @@
 #ifndef COMMAND_INSTALLING_H
 #define COMMAND_INSTALLING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "wire/json.h"

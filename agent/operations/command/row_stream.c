@@ -2,7 +2,6 @@
 #include "command/row_stream.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,8 +5,6 @@
  */
 #include "config.h"
 
-#include <stdbool.h>
-
 #include "api/server.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -8,7 +8,6 @@
 #ifndef COMMAND_DELETION_NOTES_H
 #define COMMAND_DELETION_NOTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "wire/json.h"

@@ -5,7 +5,6 @@
 #ifndef COMMAND_LEAVING_H
 #define COMMAND_LEAVING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

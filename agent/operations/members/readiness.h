@@ -10,8 +10,6 @@
 #ifndef COMMAND_READINESS_H
 #define COMMAND_READINESS_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/name.h"

@@ -9,7 +9,6 @@
 #ifndef COPY_INVALID_KEYS_H
 #define COPY_INVALID_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef COPY_OTHER_KEYS_H
 #define COPY_OTHER_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "store/store.h"

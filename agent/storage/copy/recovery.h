@@ -15,7 +15,6 @@
 #ifndef COPY_RECOVERY_H
 #define COPY_RECOVERY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/usec.h"

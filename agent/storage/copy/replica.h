@@ -16,7 +16,6 @@
 #ifndef COPY_REPLICA_H
 #define COPY_REPLICA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

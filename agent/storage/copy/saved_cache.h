@@ -9,8 +9,6 @@
 #ifndef COPY_SAVED_CACHE_H
 #define COPY_SAVED_CACHE_H
 
-#include <stdbool.h>
-
 #include "store/store.h"
 
 #define LAST_CHANGE_KEYS 128 /* of one transaction */

@@ -15,7 +15,6 @@
 #ifndef ETCD_CARE_H
 #define ETCD_CARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef ETCD_CARETAKER_H
 #define ETCD_CARETAKER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

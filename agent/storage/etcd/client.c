@@ -24,7 +24,7 @@
 #define URL_MAX 512
 /* The compares that a batch has besides those of its items. */
 #define FENCE_ENTRIES 6
-_Static_assert(FENCE_ENTRIES < ETCD_LIMIT_ENTRIES_MIN, "a batch has to hold an item");
+static_assert(FENCE_ENTRIES < ETCD_LIMIT_ENTRIES_MIN, "a batch has to hold an item");
 
 /* Calls the notice function with the text, prefixed with the endpoint's URL. */
 static void PRINTF_LIKE(5, 6) client_notify(struct endpoint *endpoint, enum etcd_notice_kind kind,

@@ -28,7 +28,6 @@
 #ifndef ETCD_CLIENT_H
 #define ETCD_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

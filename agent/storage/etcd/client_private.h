@@ -5,7 +5,6 @@
 #ifndef ETCD_CLIENT_PRIVATE_H
 #define ETCD_CLIENT_PRIVATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

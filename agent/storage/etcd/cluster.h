@@ -14,7 +14,6 @@
 #ifndef ETCD_CLUSTER_H
 #define ETCD_CLUSTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #ifndef ETCD_CODEC_H
 #define ETCD_CODEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #include "config.h"
 #include "etcd/dbfile.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/mem.h"

@@ -6,7 +6,6 @@
 #include "etcd/frames.h"
 
 #include <errno.h>
-#include <stdbool.h>
 
 #include "base/text.h"
 

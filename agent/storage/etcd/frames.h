@@ -17,7 +17,6 @@
 #ifndef ETCD_FRAMES_H
 #define ETCD_FRAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

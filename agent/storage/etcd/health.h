@@ -17,7 +17,6 @@
 #ifndef ETCD_HEALTH_H
 #define ETCD_HEALTH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,6 @@
 #ifndef ETCD_SYNC_H
 #define ETCD_SYNC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -44,7 +44,6 @@
 #ifndef ETCD_SYNC_CORE_H
 #define ETCD_SYNC_CORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

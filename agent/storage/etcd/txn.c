@@ -22,7 +22,7 @@
 /* Entries of one nested transaction. etcd's limit of 128 applies to their sum with the entries of the outer one. */
 #define NESTED_ENTRIES 64
 #define NESTED_MAX     (ETCD_TXN_WIDE_MAX / NESTED_ENTRIES)
-_Static_assert(2 * NESTED_MAX + 1 + NESTED_ENTRIES <= ETCD_TXN_OPS_MAX, "etcd would refuse it");
+static_assert(2 * NESTED_MAX + 1 + NESTED_ENTRIES <= ETCD_TXN_OPS_MAX, "etcd would refuse it");
 /* The result of a nested compare does not reach the outer transaction. But etcd checks all operations that it has
  * chosen before it applies any, so a read of a revision that can't exist aborts the whole request. */
 #define ABORT "{\"request_range\":{\"key\":\"%s\",\"revision\":\"9223372036854775807\"}}"

@@ -21,7 +21,6 @@
 #ifndef ETCD_TXN_H
 #define ETCD_TXN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef ETCD_USAGE_H
 #define ETCD_USAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -15,7 +15,6 @@
 #ifndef ETCD_WATCH_H
 #define ETCD_WATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

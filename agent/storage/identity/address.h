@@ -5,7 +5,6 @@
 #ifndef IDENTITY_ADDRESS_H
 #define IDENTITY_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

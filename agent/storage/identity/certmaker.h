@@ -6,7 +6,6 @@
 #ifndef IDENTITY_CERTMAKER_H
 #define IDENTITY_CERTMAKER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

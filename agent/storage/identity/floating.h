@@ -9,7 +9,6 @@
 #define IDENTITY_FLOATING_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define FLOATING_CONF "/etc/keepalived/keepalived.conf"

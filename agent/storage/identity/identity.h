@@ -6,7 +6,6 @@
 #ifndef IDENTITY_IDENTITY_H
 #define IDENTITY_IDENTITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

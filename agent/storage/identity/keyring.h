@@ -16,7 +16,6 @@
 #ifndef IDENTITY_KEYRING_H
 #define IDENTITY_KEYRING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,8 +10,6 @@
 #ifndef IDENTITY_OWN_ADDRESS_H
 #define IDENTITY_OWN_ADDRESS_H
 
-#include <stdbool.h>
-
 #include "core/home.h"
 #include "identity/runtime.h"
 

@@ -19,8 +19,6 @@
 #ifndef IDENTITY_RELOCATE_H
 #define IDENTITY_RELOCATE_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 /* True: confluent is installed on this server, or was enabled by release 0.2.0. */

@@ -4,8 +4,6 @@
 #ifndef IDENTITY_RUNTIME_H
 #define IDENTITY_RUNTIME_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 
 struct runtime {

@@ -4,8 +4,6 @@
 #ifndef RECORD_CHANGE_FILTER_H
 #define RECORD_CHANGE_FILTER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "base/macros.h"
 #include "noderange/noderange.h"

@@ -11,7 +11,6 @@
 #ifndef RECORD_ETCD_RECORDS_H
 #define RECORD_ETCD_RECORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

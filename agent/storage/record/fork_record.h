@@ -11,7 +11,6 @@
 #ifndef RECORD_FORK_RECORD_H
 #define RECORD_FORK_RECORD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "record/etcd_records.h"

@@ -14,7 +14,6 @@
 #ifndef RECORD_HISTORY_H
 #define RECORD_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

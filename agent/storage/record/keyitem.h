@@ -6,7 +6,6 @@
 #ifndef RECORD_KEYITEM_H
 #define RECORD_KEYITEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 #ifndef RECORD_MIGRATION_RECORD_H
 #define RECORD_MIGRATION_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -22,7 +22,6 @@
 #ifndef RECORD_ORDERS_H
 #define RECORD_ORDERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,7 +13,6 @@
 #ifndef RECORD_RECORDS_H
 #define RECORD_RECORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

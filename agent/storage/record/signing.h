@@ -6,7 +6,6 @@
 #ifndef RECORD_SIGNING_H
 #define RECORD_SIGNING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -6,8 +6,6 @@
 #ifndef RECORD_VIEW_H
 #define RECORD_VIEW_H
 
-#include <stdbool.h>
-
 #include "core/request.h"
 #include "etcd/codec.h"
 #include "record/records.h"

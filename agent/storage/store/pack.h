@@ -10,7 +10,6 @@
 #ifndef STORE_PACK_H
 #define STORE_PACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #include "write/change.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/mem.h"

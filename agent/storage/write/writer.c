@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -113,7 +112,7 @@ struct writer {
 #define OBJECTS_BYTES ((size_t)2 * 264)
 /* Compares or operations of a unit that fit into an ordinary transaction beside those of the writer. */
 #define NARROW_MAX 112
-_Static_assert(PLAN_UNIT_OPS_MAX + ETCD_TXN_OPS_MAX - NARROW_MAX <= ETCD_TXN_WIDE_MAX,
+static_assert(PLAN_UNIT_OPS_MAX + ETCD_TXN_OPS_MAX - NARROW_MAX <= ETCD_TXN_WIDE_MAX,
 	"a unit has to fit into a transaction");
 
 static bool writer_unit_is_wide(const struct plan_unit *unit)

@@ -39,7 +39,6 @@
 #ifndef WRITE_WRITER_H
 #define WRITE_WRITER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -28,7 +28,6 @@
 #ifndef WRITE_WRITER_SLOT_H
 #define WRITE_WRITER_SLOT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "etcd/client.h"

@@ -5,8 +5,6 @@
 #ifndef TESTS_UNIT_CLI_CLI_AGENT_H
 #define TESTS_UNIT_CLI_CLI_AGENT_H
 
-#include <stdbool.h>
-
 #include "tests/lib/suite.h"
 
 #define GOOD	   "Confluent -- v4 --"

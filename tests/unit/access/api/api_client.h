@@ -5,7 +5,6 @@
 #ifndef TESTS_UNIT_API_API_CLIENT_H
 #define TESTS_UNIT_API_API_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

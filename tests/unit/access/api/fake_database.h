@@ -5,8 +5,6 @@
 #ifndef TESTS_UNIT_API_FAKE_DATABASE_H
 #define TESTS_UNIT_API_FAKE_DATABASE_H
 
-#include <stdbool.h>
-
 #include "api/resources.h"
 #include "base/text.h"
 #include "io/loop.h"

@@ -5,7 +5,6 @@
 #ifndef TESTS_UNIT_SUPERVISOR_RIG_H
 #define TESTS_UNIT_SUPERVISOR_RIG_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "supervisor/client.h"

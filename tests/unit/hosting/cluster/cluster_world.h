@@ -7,7 +7,6 @@
 #ifndef TESTS_UNIT_CLUSTER_CLUSTER_WORLD_H
 #define TESTS_UNIT_CLUSTER_CLUSTER_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/controller.h"

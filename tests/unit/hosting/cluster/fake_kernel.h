@@ -2,8 +2,6 @@
 #ifndef TESTS_FAKE_KERNEL_H
 #define TESTS_FAKE_KERNEL_H
 
-#include <stdbool.h>
-
 /* Each /24 is on an interface of its own. fd00::7e is temporary, and fd00::1 replaces it. */
 extern const char *interfaces[4];
 extern bool no_way; /* to the others; else the first address leads there */

@@ -6,7 +6,6 @@
 #define TESTS_UNIT_IO_TEST_HTTP_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/buf.h"

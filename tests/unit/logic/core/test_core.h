@@ -9,7 +9,6 @@
 #define TESTS_UNIT_CORE_TEST_CORE_H
 
 #include <check.h>
-#include <stdbool.h>
 
 #include "core/coord.h"
 

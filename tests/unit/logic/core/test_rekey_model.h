@@ -5,8 +5,6 @@
 #ifndef TESTS_UNIT_CORE_TEST_REKEY_MODEL_H
 #define TESTS_UNIT_CORE_TEST_REKEY_MODEL_H
 
-#include <stdbool.h>
-
 #include "core/prng.h"
 #include "core/rekey.h"
 

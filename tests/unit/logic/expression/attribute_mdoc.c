@@ -1,7 +1,6 @@
 #include "config.h"
 #include "tests/unit/logic/expression/attribute_mdoc.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/macros.h"

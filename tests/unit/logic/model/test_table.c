@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/macros.h"

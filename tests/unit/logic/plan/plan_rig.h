@@ -6,7 +6,6 @@
 #define TESTS_UNIT_PLAN_PLAN_RIG_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/mem.h"

@@ -5,8 +5,6 @@
 #ifndef TESTS_UNIT_CHANNEL_CHANNEL_WORLD_H
 #define TESTS_UNIT_CHANNEL_CHANNEL_WORLD_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "channel/channel.h"
 #include "tests/unit/lib/io/io_cert.h"

@@ -5,8 +5,6 @@
 #ifndef TESTS_UNIT_CHANNEL_LINK_RIG_H
 #define TESTS_UNIT_CHANNEL_LINK_RIG_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "channel/link.h"
 #include "channel/message.h"

@@ -5,8 +5,6 @@
 #ifndef TESTS_UNIT_ENROLL_ENROLL_WORLD_H
 #define TESTS_UNIT_ENROLL_ENROLL_WORLD_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "enroll/client.h"
 #include "enroll/invitations.h"

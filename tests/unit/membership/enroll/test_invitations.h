@@ -6,7 +6,6 @@
 #define TESTS_UNIT_ENROLL_TEST_INVITATIONS_H
 
 #include <check.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "enroll/invitations.h"

@@ -7,7 +7,6 @@
 #define TESTS_UNIT_FAILOVER_TEST_EXECUTOR_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "failover/env.h"

@@ -149,8 +149,8 @@ struct worker_job {
 	void *arg;
 };
 
-__typeof__(worker_write) __wrap_worker_write;
-__typeof__(worker_forget) __wrap_worker_forget;
+typeof(worker_write) __wrap_worker_write;
+typeof(worker_forget) __wrap_worker_forget;
 
 static struct bundle *read_bundle(const struct member *m)
 {

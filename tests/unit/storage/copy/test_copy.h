@@ -5,7 +5,6 @@
 #ifndef TESTS_UNIT_COPY_TEST_COPY_H
 #define TESTS_UNIT_COPY_TEST_COPY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "copy/replica.h"

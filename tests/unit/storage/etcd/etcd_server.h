@@ -5,7 +5,6 @@
 #ifndef TESTS_UNIT_ETCD_ETCD_SERVER_H
 #define TESTS_UNIT_ETCD_ETCD_SERVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/types.h>

@@ -158,10 +158,10 @@ void past_reset(void)
 
 /* ---- in place of the client ---- */
 
-__typeof__(etcd_range) __wrap_etcd_range;
-__typeof__(etcd_commit) __wrap_etcd_commit;
-__typeof__(etcd_cancel) __wrap_etcd_cancel;
-__typeof__(etcd_txn_get_page) __wrap_etcd_txn_get_page;
+typeof(etcd_range) __wrap_etcd_range;
+typeof(etcd_commit) __wrap_etcd_commit;
+typeof(etcd_cancel) __wrap_etcd_cancel;
+typeof(etcd_txn_get_page) __wrap_etcd_txn_get_page;
 
 static struct etcd_call *call_begin(etcd_done_fn *done, void *arg)
 {

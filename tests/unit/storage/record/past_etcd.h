@@ -5,7 +5,6 @@
 #ifndef TESTS_UNIT_RECORD_PAST_ETCD_H
 #define TESTS_UNIT_RECORD_PAST_ETCD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

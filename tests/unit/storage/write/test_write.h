@@ -6,7 +6,6 @@
 #define TESTS_UNIT_WRITE_TEST_WRITE_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
