@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/macros.h"
+#include "base/mem.h"
 #include "base/text.h"
 
 /* A new member opens its port for clients only after up to 7.5 s, but can be promoted before. */
@@ -430,9 +431,9 @@ static bool voters_correct_address(struct voters_picture *p)
 			continue;
 		/* 3.4 would list it as a voter from then on, which it is not */
 		if (m->learner) {
-			char why[VOTERS_REASON_MAX];
+			CLEANUP(freep)
+			char *why = xasprintf("it has another address: %s", host->url);
 
-			snprintf(why, sizeof(why), "it has another address: %s", host->url);
 			return voters_remove(p, i, why);
 		}
 		if (voters_has_left_url(p, m) && !voters_listed_at(p, host->url) &&
