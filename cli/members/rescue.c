@@ -11,10 +11,10 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/frame/ask.h"
 #include "cli/frame/client.h"
 
-#define SNAPSHOTS  "snapshots/"
-#define ANSWER_MAX 4096
+#define SNAPSHOTS "snapshots/"
 
 #define DETAIL "                              " /* below a member's row */
 
@@ -360,24 +360,25 @@ static json *rescue_confirm(struct call *call, const char *lost)
 {
 	const char *named = call_option(call, "lost");
 	bool words = *lost && !named;
-	char line[ANSWER_MAX] = "";
-	size_t len;
-	const char *typed;
+	CLEANUP(secret_freep) char *line = NULL;
 	json *names;
 
 	if (!call_option(call, "yes")) {
-		if (words)
-			output_printf(call->out,
-				"To continue, type the names of the lost servers (%s): ", lost);
-		else
-			fputs("To continue, type yes: ", call->out);
-		fflush(call->out);
-		if (!fgets(line, sizeof(line), call->in)) {
-			line[0] = '\0';
+		CLEANUP(freep)
+		char *question =
+			words ? xasprintf("To continue, type the names of the lost servers (%s): ",
+					lost)
+			      : xstrdup("To continue, type yes: ");
+		const char *typed = NULL;
+		size_t len = 0;
+
+		line = ask_line(call, call->out, question, words ? "--yes with --lost" : "--yes");
+		if (line) {
+			len = strlen(line);
+			typed = text_trim(line, &len);
+		} else if (!ask_possible(call)) {
 			fputc('\n', call->out);
 		}
-		len = strlen(line);
-		typed = text_trim(line, &len);
 		if (!len || (!words && !(len == 3 && memcmp(typed, "yes", 3) == 0))) {
 			output_line(call->err, "nothing was changed");
 			return NULL;
