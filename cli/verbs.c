@@ -415,7 +415,7 @@ const struct verb verbs[] = {
 				{'u', "unprotected",
 					.help = "Write the encryption keys in plain text"},
 				{0, "skipkeys",
-					.help = "Omit the encryption keys, so that only this collective can restore the secrets"},
+					.help = "Write no encryption keys, and keep those that the folder has"},
 				{'r', "redact", .help = "Omit secrets and hashes"},
 				{0, "for-confluent", .help = "Write a backup for confluentdbutil restore, with its key in plain text"},
 				{0, "config",

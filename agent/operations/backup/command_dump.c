@@ -646,8 +646,10 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 		dump_entry_members(member_replica(env->parts->member), env->rt->identity->bundle));
 	if (cryptkey) {
 		keys = json_set(head, "keys", json_new_object());
-		if (!dump->confluent)
+		if (!dump->confluent) {
 			json_set_str(keys, "collective", env->rt->identity->bundle->id);
+			json_add_str(json_set(keys, "key_ids", json_new_array()), dump->key_id);
+		}
 		json_set_str(keys, "cryptkey", cryptkey);
 	} else {
 		json_set_null(head, "keys");

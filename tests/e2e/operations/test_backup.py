@@ -251,6 +251,14 @@ def test_a_nightly_dump_without_keys_keeps_those_that_open_it(source, target, fo
     assert "keys.json: not valid JSON" in collective(source, "dump", folder, "--skipkeys", "--force", rc=1).err
 
 
+def test_the_keys_of_a_dump_without_secrets_open_later_ones(target, folder, password_file):
+    target.run("nodedefine n1")
+    collective(target, "dump", folder, "-p", password_file)
+    target.run("nodeattrib n1 bmcpass=first")
+    collective(target, "dump", folder, "--skipkeys", "--force")
+    assert "cryptvalue" in pathlib.Path(folder, "main.json").read_text(encoding="utf-8")
+
+
 def test_json_and_yaml_are_not_mistaken_for_each_other(source, folder):
     collective(source, "dump", folder, "--unprotected")
     source.run("nodedefine newer")
