@@ -78,6 +78,12 @@ static const char *successor_of(struct standalone *s, uint32_t node)
 	return NULL;
 }
 
+/* True: a node may install without this confluent learning of it. */
+static bool may_be_outdated(const struct standalone *s)
+{
+	return s->config.stale || s->config.n_members > 1;
+}
+
 /* Returns the value if it would do harm once it is outdated, else NULL. The caller frees it. */
 static char *harmful_value(const struct standalone *s, uint32_t node, const char *attribute)
 {
@@ -100,7 +106,7 @@ size_t standalone_node(
 
 	if (successor)
 		ret[n++] = (struct standalone_change){DB_MANAGER, successor};
-	for (size_t i = 0; i < COMEBACK_DECISIVE && s->config.stale; i++) {
+	for (size_t i = 0; i < COMEBACK_DECISIVE && may_be_outdated(s); i++) {
 		const char *attribute = comeback_decisive[i];
 		CLEANUP(freep) char *held = harmful_value(s, node, attribute);
 
@@ -191,19 +197,12 @@ static void note_deployments(const struct standalone *s, struct notes *notes)
 	if (bitset_count(&waiting) == 0)
 		return;
 	range = range_of(s, &waiting);
-	if (!s->config.stale) {
-		if (s->config.n_members > 1)
-			note(notes,
-				xasprintf(
-					"These nodes await deployment here and in the collective. "
-					"If the collective is to install them, run here: "
-					"nodedeploy -c '%s'",
-					range));
-		return;
-	}
-	note(notes, xasprintf("Not armed, because they may have installed since this member's "
-			      "cache was current: %s",
-			    range));
+	note(notes,
+		xasprintf("Not armed in this confluent, because %s: %s",
+			s->config.stale
+				? "they may have installed since this member's cache was current"
+				: "the other members can still install them",
+			range));
 	comeback_each_command(&held, note_command, notes);
 }
 
@@ -212,5 +211,6 @@ void standalone_each_note(struct standalone *s, void (*fn)(const char *line, voi
 	struct notes notes = {fn, arg};
 
 	note_managers(s, &notes);
-	note_deployments(s, &notes);
+	if (may_be_outdated(s))
+		note_deployments(s, &notes);
 }

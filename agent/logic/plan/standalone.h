@@ -5,7 +5,8 @@
  * has left to their other candidates, so the leaving confluent gets one of these as their manager. That holds without quorum
  * and during a pause, too: the others may be running, and a pause ends.
  *
- * Deployment state: that of a current database stays. A stale cache is older data in the sense of plan/comeback.h.
+ * Deployment state: that of a single server's current database stays. A stale cache is older data in the sense of
+ * plan/comeback.h. So is any copy beside other members: once they have installed a node, this confluent would install it again.
  */
 #ifndef PLAN_STANDALONE_H
 #define PLAN_STANDALONE_H

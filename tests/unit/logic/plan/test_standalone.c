@@ -21,6 +21,7 @@ static const struct {
 	const char *keys[3][2];
 	const char *changes; /* an attribute without "=" is left out */
 	const char *note;    /* a part of the notes; NULL: there are none */
+	bool single;	     /* mgt1 is the only member */
 } rows[] = {
 	{"a node that the collective will move", false,
 		{{MANAGER, "mgt1"}, {CANDIDATES, "mgt1,mgt3"}}, "collective.manager=mgt3 ",
@@ -33,8 +34,10 @@ static const struct {
 	{"no manager", false, {{CANDIDATES, "mgt1,mgt2"}}, ""},
 	{"another member's node", false, {{MANAGER, "mgt3"}, {CANDIDATES, "mgt[1:3]"}}, "",
 		"nodeattrib everything collective.manager=mgt1\n"},
-	{"armed at present", false, {{PENDING, "el9"}, {ARMED, "once"}}, "",
-		"nodedeploy -c 'n1'\n"},
+	{"armed at present", false, {{PENDING, "el9"}, {ARMED, "once"}},
+		"deployment.pendingprofile deployment.apiarmed ", "can still install them: n1\n"},
+	{"armed on a single server", false, {{PENDING, "el9"}, {ARMED, "once"}}, "",
+		.single = true},
 	{"armed in the cache", true, {{PENDING, "el9"}, {ARMED, "once"}},
 		"deployment.pendingprofile deployment.apiarmed ",
 		"nodeattrib 'n1' deployment.pendingprofile=el9 deployment.apiarmed=once\n"},
@@ -66,7 +69,7 @@ START_TEST(a_leaving_confluent_takes_no_console_and_arms_no_installed_node)
 	static const char *const members[] = {"mgt1", "mgt2", "mgt3"};
 	const struct standalone_config config = {.self = "mgt1",
 		.members = members,
-		.n_members = ARRAY_SIZE(members),
+		.n_members = rows[_i].single ? 1 : ARRAY_SIZE(members),
 		.stale = rows[_i].stale,
 		.is_diskless = on_diskless};
 	CLEANUP(db_freep) struct db *db = db_new(1);
