@@ -25,8 +25,9 @@
 #include "record/history.h"
 #include "trust/seal.h"
 
-#define INDEX "id.index"
-#define SINCE " since etcd was replaced"
+#define INDEX	      "id.index"
+#define SINCE	      " since etcd was replaced"
+#define LOST_DELETION "its deletion (use --replace with this file)"
 
 struct object {
 	char *name;
@@ -318,7 +319,9 @@ static void lost_feed_object(struct restore_lost *l, const struct object *o)
 	else if (cached)
 		entry = lost_revive(l, o, cached);
 	else if (present && !lost_was_deleted(l, o, present))
-		entry = json_clone(present);
+		entry = l->reader->replaces ? json_clone(present) : NULL;
+	else if (present && !l->reader->replaces)
+		lost_report(l, o, LOST_DELETION);
 	if (!entry)
 		return;
 	restore_entry_read(l->reader, o->node, o->name, entry, false);
@@ -337,7 +340,7 @@ static int object_compare(const void *a, const void *b)
 	return x->node != y->node ? x->node - y->node : strcmp(x->name, y->name);
 }
 
-/* --replace deletes what it is not given, so it also needs the objects that only the database has. */
+/* Lists the objects that only the database has, too: --replace deletes what it is not given, and --merge names lost deletions. */
 static void lost_list_objects(struct restore_lost *l)
 {
 	const struct db *db = l->reader->db, *cache = l->cache->db;
@@ -349,14 +352,14 @@ static void lost_list_objects(struct restore_lost *l)
 	l->objects = xcalloc(l->cache->n + n_groups + db_node_count(db) + 1, sizeof(*l->objects));
 	for (size_t i = 0; i < l->cache->n; i++)
 		lost_add_object(l, i >= l->cache->n_groups, l->cache->objects[i].name);
-	for (size_t i = 0; i < n_groups && l->reader->replaces; i++) {
+	for (size_t i = 0; i < n_groups; i++) {
 		if (!db_group_find(cache, db_group_name(db, groups[i]), &number))
 			lost_add_object(l, false, db_group_name(db, groups[i]));
 	}
 	bitset_foreach (node, db_nodes(db)) {
 		if (db_node_own(db, node, INDEX, &index))
 			set_add(&l->numbers, index.text);
-		if (l->reader->replaces && !db_node_find(cache, db_node_name(db, node), &number))
+		if (!db_node_find(cache, db_node_name(db, node), &number))
 			lost_add_object(l, true, db_node_name(db, node));
 	}
 	if (l->n > l->cache->n)
@@ -386,6 +389,15 @@ struct choosing {
 	void *arg;
 };
 
+/* The UUID is no account. */
+static void lost_report_account(const struct restore_lost *l, const char *key, const char *what)
+{
+	if (!l->reader->only_nodes && strchr(key, '/'))
+		restore_summary_add(l->reader->kept,
+			text_starts(key, KEY_USERS) ? "user" : "usergroup", strchr(key, '/') + 1,
+			what);
+}
+
 static void lost_choose_account(const struct choosing *c, const char *key,
 	const struct store_kv *cached, const struct store_kv *present)
 {
@@ -402,10 +414,11 @@ static void lost_choose_account(const struct choosing *c, const char *key,
 		facts.present = present->mod_revision;
 	facts.same = cached && present && lost_is_same(l, key, cached->value, present->value);
 	verdict = lost_change_decide(&l->fork, &facts);
-	if (verdict == LOST_YIELDS && !l->reader->only_nodes && strchr(key, '/'))
-		restore_summary_add(l->reader->kept,
-			text_starts(key, KEY_USERS) ? "user" : "usergroup", strchr(key, '/') + 1,
-			present ? "all (changed" SINCE ")" : "all (removed" SINCE ")");
+	if (verdict == LOST_YIELDS)
+		lost_report_account(
+			l, key, present ? "all (changed" SINCE ")" : "all (removed" SINCE ")");
+	else if (verdict == LOST_RETURNS && !cached && !l->reader->replaces)
+		lost_report_account(l, key, LOST_DELETION);
 	chosen = verdict == LOST_RETURNS ? cached : present;
 	if (chosen)
 		c->fn(chosen, c->arg);

@@ -188,9 +188,6 @@ def _(room, server, chance):
     boot_in_any_order(room, lost, chance)
     administrator.recover(room)
     assert administrator.restore_saved_caches(room), "no member says how to get the later changes back"
-    # Excluded: the rescue says that all later changes are lost, and the advised --merge repeats no deletion.
-    if day.leaver in room.work.lost(survivor):
-        survivor.boot.request("delete", f"/users/{day.leaver}")
 
 
 @event("disabled", alone=True)
