@@ -289,12 +289,15 @@ static int agent_open_port(struct agent *agent, struct err *err)
 		.node = wing_take_node,
 		.arg = agent->wing,
 	};
+	/* A server that is alone leaves the port to a standalone confluent. Otherwise it listens, too: if it was put back from an
+	 * image, only a call from its members tells it so. */
+	const bool yields = agent->rt.identity->bundle->alone && !config.shared &&
+			    setup_confluent_installed() && !setup_exists(agent->rt.conf);
 	struct err why = {""};
 	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
 
 	/* without a listener the member works, but no server can join through it */
-	if (rc == 0 && (config.shared || !agent->rt.identity->bundle->alone) &&
-		join_listener_open(agent->parts.join_listener, &why) < 0)
+	if (rc == 0 && !yields && join_listener_open(agent->parts.join_listener, &why) < 0)
 		log_warning("enroll", "%s", why.text);
 	return rc;
 }

@@ -44,6 +44,11 @@ bool setup_exists(const struct conf *conf)
 	       text_eq(buf_cstr(&socket), conf->hardware.socket);
 }
 
+bool setup_confluent_installed(void)
+{
+	return file_exists("/opt/confluent/bin/confluent");
+}
+
 void setup_remember(const struct conf *conf, struct worker *disk)
 {
 	CLEANUP(freep) char *path = file_join(conf->paths.state_dir, REMEMBERED);

@@ -14,6 +14,7 @@ struct conf;
 struct worker;
 
 bool setup_exists(const struct conf *conf);
+bool setup_confluent_installed(void);
 /* The program at hardware.socket has answered. */
 void setup_remember(const struct conf *conf, struct worker *disk);
 /* Confluent is fed only because `collective hardware enable` was not repeated after the upgrade from 0.2.0. */

@@ -40,8 +40,8 @@ struct join_listener_config {
 int join_listener_new(struct join_listener **ret, const struct join_listener_config *config,
 	struct err *err) MUST_CHECK;
 void join_listener_free(struct join_listener *listener);
-/* Listens on member.port, if it does not yet. Before the first invitation (bundle.alone) only the inviter calls it,
- * unless the port is shared. After an error it is tried again now and then. */
+/* Listens on member.port, if it does not yet. A server that is alone (bundle.alone) may put that off
+ * until its first invitation. After an error it is tried again now and then. */
 int join_listener_open(struct join_listener *listener, struct err *err) MUST_CHECK;
 struct invitations *join_listener_invitations(struct join_listener *listener);
 /* hold true: call it before the file of the invitation store is moved away; nothing is written to it then. false: the

@@ -31,7 +31,6 @@
 
 #define PERIOD	  (10 * USEC_PER_SEC)
 #define AGAIN	  (2 * USEC_PER_SEC)
-#define CONFLUENT "/opt/confluent/bin/confluent"
 #define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
 
 enum { PEM_CLIENT, PEM_CA, PEMS };
@@ -162,7 +161,7 @@ static int poll_run(void *data, struct err *err UNUSED)
 		setup_rehearse(p->folders[DISK_CONFIG], p->confluent_port, &p->found.setup);
 	boot_units_check(p->folders[DISK_CONFIG], p->folders[DISK_ETCD] != NULL, &p->found.units);
 	poll_hooks(p);
-	p->found.confluent = file_exists(CONFLUENT);
+	p->found.confluent = setup_confluent_installed();
 	for (size_t i = 0; i < PEMS; i++) {
 		if (p->pem_paths[i] && file_read(p->pem_paths[i], &p->pems[i], NULL) < 0)
 			buf_reset(&p->pems[i]);

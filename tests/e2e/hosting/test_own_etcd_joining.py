@@ -60,7 +60,7 @@ def test_a_single_server_has_nodes_and_no_collective(new_site):
             assert answer.rc == 1 and STANDALONE in answer.err, answer
         wait_until(lambda: mgt1.ask("hardware")["writable"], "its nodes to be writable")
         assert mgt1.ask("hardware")["nodes"] == 4
-        assert not listening(mgt1.config["member"]["address"], mgt1.port)
+        assert listening(mgt1.config["member"]["address"], mgt1.port), "members may call a server from an image"
         mgt1.run("nodeattrib n1 location.u=3")
         mgt1.restart()
     mgt1.run("noderemove n4")

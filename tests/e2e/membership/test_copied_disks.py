@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import threading
 
@@ -226,15 +227,17 @@ def test_a_founder_with_its_first_bundle_finds_the_others_in_etcd(new_site, tmp_
 @pytest.mark.essential
 @pytest.mark.stand_in
 @pytest.mark.usefixtures("short_leases")
-def test_a_founder_from_an_image_gives_way_when_a_member_calls(new_site, tmp_path):
-    """Its port is open, because confluent follows."""
-    site = new_site(network=Namespaces())
-    first, second = site.server("mgt1"), site.server("mgt2")
-    mgt1 = first.agent.start()
+@pytest.mark.parametrize("follows", [True, False], ids=["confluent", "no-confluent"])
+def test_a_founder_from_an_image_gives_way_when_a_member_calls(new_site, tmp_path, follows):
+    site = new_site(network=Namespaces()) if follows else new_site(network=Namespaces(), confluent=None)
+    mgt1 = site.server("mgt1").agent.start() if follows else site.agent("mgt1", name="mgt1")
 
     def join():
-        site.join(second.agent.start())
-        return second.agent
+        if not follows:
+            return site.add(mgt1, "mgt2")
+        second = site.server("mgt2").agent
+        site.join(second.start())
+        return second
 
     mgt2 = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir, mgt1.etcd_folder], tmp_path, join)
     remedy = wait_finding(mgt1, "old_image", deadline=EVENTUALLY)["remedy"]
@@ -242,7 +245,12 @@ def test_a_founder_from_an_image_gives_way_when_a_member_calls(new_site, tmp_pat
     assert mgt1.ask("hardware")["nodes"] == 0
     wait_until(lambda: not mgt2.has_quorum(), "mgt2 to miss its only voter")
     assert mgt2.raw_show()["state"] != "removed"
-    assert "collective rescue" in remedy and mgt2.collective("rescue", "--yes", "--lost", "mgt1").rc == 0
+    assert "collective rescue" in remedy
+    answer = mgt2.collective("rescue", "--yes", "--lost", "mgt1")
+    # If mgt2 has reached the etcd of the image, it has put its own data aside, and the command names them.
+    if advised := re.search(r"run the command again, with --snapshot (\S+)", answer.err):
+        answer = mgt2.collective("rescue", "--yes", "--lost", "mgt1", "--snapshot", advised[1])
+    assert answer.rc == 0, answer
     token = wait_until(lambda: mgt2.invite("mgt1"), "the former lease of mgt1 to end")
     answer = mgt1.collective(*remedy.split("here: collective ")[1].split(), "-i", token)
     assert answer.rc == 0, answer
