@@ -395,6 +395,8 @@ static void agent_end_alone(struct agent *agent)
 
 	log_info("collective", "the bundle is from before other servers joined: updating it");
 	id->bundle->alone = false;
+	database_set_outdated(agent->database, false);
+	status_report(agent->status, FINDING_OLD_IMAGE, NULL);
 	rc = identity_bundle_save(id, agent->rt.conf->paths.config_dir, &writes, &err);
 	if (rc < 0)
 		writes = writes_failed(rc, err.text);
@@ -421,7 +423,7 @@ static void agent_check_alone(struct agent *agent)
 	}
 	caller = agent->parts.peers ? peers_unknown_member(agent->parts.peers) : NULL;
 	if (caller && !database_is_outdated(agent->database)) {
-		database_set_outdated(agent->database);
+		database_set_outdated(agent->database, true);
 		status_report(agent->status, FINDING_OLD_IMAGE, caller);
 	}
 }

@@ -193,9 +193,9 @@ static const char *database_alone(void *arg)
 	return d->identity->name;
 }
 
-void database_set_outdated(struct database *d)
+void database_set_outdated(struct database *d, bool outdated)
 {
-	d->outdated = true;
+	d->outdated = outdated;
 }
 
 bool database_is_outdated(const struct database *d)
@@ -216,8 +216,7 @@ static int may_write(int64_t *record_rev, struct err *why, void *arg)
 	if (d->outdated)
 		return err_set(why, -EHOSTDOWN,
 			"this server's data are from before other servers joined it: see "
-			"collective "
-			"status");
+			"collective status");
 	member_fence(member, &fence);
 	*record_rev = fence.record_rev;
 	/* a plan that is made from an old copy would leave out values that others have changed since */

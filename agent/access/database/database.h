@@ -44,9 +44,9 @@ void database_changed(struct database *database);
 /* While `finishing`, changes go on although the agent is stopping. */
 void database_set_finishing(struct database *database, bool finishing);
 
-/* This server is alone by its bundle, but its collective has gone on without these data. Until database_detach(), it is not the
+/* This server is alone by its bundle, but its collective has gone on without these data. Meanwhile, it is not the
  * manager of all nodes, and takes no change. */
-void database_set_outdated(struct database *database);
+void database_set_outdated(struct database *database, bool outdated);
 bool database_is_outdated(const struct database *database);
 
 const struct api_database *database_api(const struct database *database);

@@ -190,25 +190,25 @@ def is_alone(server):
 
 
 def grow_and_put_back(site, mgt1, folders, images, join):
-    """Takes an image of these folders while mgt1 is alone, lets mgt2 join, and puts the image back."""
+    """Takes an image of these folders while mgt1 is alone, lets others join, and puts the image back. Returns them."""
     wait_until(lambda: mgt1.run("nodedefine n1-n2"), "the first change")
     mgt1.power_off()
     for number, folder in enumerate(folders):
         shutil.copytree(folder, images / str(number))
     mgt1.power_on()
     wait_until(lambda: mgt1.run("nodedefine n3"), "mgt1 to be back")
-    mgt2 = join()
-    site.settled([mgt1, mgt2])
-    site.wait_voters(1, 1)
+    others = join()
+    site.settled([mgt1, *others])
+    site.wait_voters(*((1, 1) if len(others) == 1 else (3,)))
     mgt1.run("nodeattrib n2 collective.manager=mgt2")
-    site.saved([mgt1, mgt2])
+    site.saved([mgt1, *others])
     mgt1.power_off()
     for number, folder in enumerate(folders):
         shutil.rmtree(folder)
         shutil.copytree(images / str(number), folder)
     assert is_alone(mgt1)
     mgt1.power_on()
-    return mgt2
+    return others
 
 
 @pytest.mark.usefixtures("short_leases")
@@ -216,11 +216,25 @@ def test_a_founder_with_its_first_bundle_finds_the_others_in_etcd(new_site, tmp_
     """etcd's data are on a disk that the image does not cover."""
     site = new_site(confluent=None)
     mgt1 = site.agent("mgt1", name="mgt1")
-    mgt2 = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir], tmp_path, lambda: site.add(mgt1, "mgt2"))
+    mgt2, = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir], tmp_path, lambda: [site.add(mgt1, "mgt2")])
     wait_until(lambda: not is_alone(mgt1), "the bundle to be saved")
     site.settled([mgt1, mgt2])
     assert mgt1.ask("hardware")["nodes"] == 2
     wait_until(lambda: mgt2.collective("on", "mgt1", mgt2.command, "show").rc == 0, "mgt1 to accept calls")
+
+
+@pytest.mark.takes(30)
+@pytest.mark.usefixtures("short_leases")
+def test_a_founder_from_an_image_whose_etcd_catches_up_needs_no_remedy(new_site, tmp_path):
+    site = new_site(confluent=None)
+    mgt1 = site.agent("mgt1", name="mgt1")
+    others = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir, mgt1.etcd_folder], tmp_path,
+                               lambda: [site.add(mgt1, name) for name in ("mgt2", "mgt3")])
+    wait_until(lambda: not is_alone(mgt1), "the bundle to be saved")
+    site.settled([mgt1, *others])
+    wait_no_finding(mgt1, "old_image")
+    mgt1.run("nodedefine n4")
+    assert mgt1.run("nodelist").split() == ["n1", "n2", "n3", "n4"]
 
 
 @pytest.mark.takes(30)
@@ -234,12 +248,12 @@ def test_a_founder_from_an_image_gives_way_when_a_member_calls(new_site, tmp_pat
 
     def join():
         if not follows:
-            return site.add(mgt1, "mgt2")
+            return [site.add(mgt1, "mgt2")]
         second = site.server("mgt2").agent
         site.join(second.start())
-        return second
+        return [second]
 
-    mgt2 = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir, mgt1.etcd_folder], tmp_path, join)
+    mgt2, = grow_and_put_back(site, mgt1, [mgt1.config_dir, mgt1.state_dir, mgt1.etcd_folder], tmp_path, join)
     remedy = wait_finding(mgt1, "old_image", deadline=EVENTUALLY)["remedy"]
     assert "before other servers joined" in mgt1.on_nodes("nodedefine", "n9").err
     assert mgt1.ask("hardware")["nodes"] == 0
