@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -23,6 +25,7 @@
 #define GLOBALS	     "globals"	  /* in cfg/: the master key and the UUID */
 #define MEMBERS	     "collective" /* in cfg/ */
 #define NEXT_PART    HARDWARE_NEXT ".part"
+#define NEXT_RECENT  600 /* seconds */
 #define RUN_FOLDER   RUNDIR "/confluent"
 #define REAL_FOLDER  RUN_FOLDER "/real" /* see folder_enter() */
 #define GLOBALS_MAX  ((size_t)64 << 20)
@@ -278,6 +281,14 @@ int hardware_folder_restore(const struct hardware_folder *f, struct err *err)
 bool hardware_folder_has_next(const struct hardware_folder *f)
 {
 	return folder_exists(f, HARDWARE_NEXT);
+}
+
+bool hardware_folder_next_is_recent(const struct hardware_folder *f)
+{
+	CLEANUP(freep) char *next = file_join(f->path, HARDWARE_NEXT);
+	struct stat st;
+
+	return lstat(next, &st) == 0 && llabs(time(NULL) - st.st_ctime) < NEXT_RECENT;
 }
 
 /* It is renamed first, so that a part of it never passes for the whole. */

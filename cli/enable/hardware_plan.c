@@ -177,8 +177,9 @@ static int plan_present(const struct hardware_facts *f, unsigned *steps, struct 
 {
 	if (!(f->ran || f->at_home) || f->unit == UNIT_MISSING || plan_enable_is_unfinished(f))
 		return 0;
-	/* An interrupted command has stopped the agent. A running one has newer data. */
-	if (f->next && (f->withdrawn || (!f->agent && f->unit == UNIT_STOPPED))) {
+	/* An interrupted command has stopped the agent. A running one has newer data, and so may one that had the time to run again. */
+	if (f->next &&
+		(f->withdrawn || (!f->agent && f->unit == UNIT_STOPPED && f->next_is_recent))) {
 		*steps |= STEP_SWITCH;
 		return 0;
 	}

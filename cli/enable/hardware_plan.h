@@ -53,6 +53,7 @@ struct hardware_facts {
 	bool archived, edited, prepared;
 	bool loaded; /* cfg/ has a list of members */
 	bool next;   /* an interrupted `disable` has made the present database */
+	bool next_is_recent;
 	/* Why confluent can't follow. */
 	bool feed;	    /* the command asks for feeding */
 	bool no_tool;	    /* there is no confluentdbutil */

@@ -108,6 +108,7 @@ static void state_read_files(struct hardware_state *state)
 	f->prepared = hardware_folder_prepared(confluent);
 	f->loaded = f->archived && hardware_folder_has(confluent, "collective");
 	f->next = hardware_folder_has_next(confluent);
+	f->next_is_recent = hardware_folder_next_is_recent(confluent);
 	f->pending = server_has_note(&server_paths, SERVER_IMPORTING);
 	f->enabling = server_has_note(&server_paths, SERVER_ENABLING);
 	f->saved = file_exists(HARDWARE_SAVED "/main.json");
