@@ -22,6 +22,7 @@
 #define ANSWER_TIMEOUT (60 * USEC_PER_SEC)
 /* A program such as tee gets this long to show the earlier output, so that the question is the last line on the screen. */
 #define RELAY_MSEC 100
+#define UNREADABLE "The terminal cannot be read"
 
 /* ---- the terminal ---- */
 
@@ -58,6 +59,19 @@ FILE *ask_terminal(struct call *call)
 	if (!call->terminal)
 		call->terminal = terminal_open(fileno(call->in));
 	return call->terminal ? call->terminal : call->err;
+}
+
+static bool terminal_is_in_background(struct call *call)
+{
+	const pid_t foreground = tcgetpgrp(fileno(call->in));
+
+	return foreground > 0 && foreground != getpgrp();
+}
+
+static void terminal_give_up(struct call *call, const char *why, const char *instead)
+{
+	call->unanswered = true;
+	fprintf(call->err, "%s; to run without this question, use %s\n", why, instead);
 }
 
 static bool output_is_redirected(const struct call *call)
@@ -136,11 +150,9 @@ static char *terminal_ask(
 		tcflush(fd, TCIFLUSH);
 	fputc('\n', terminal);
 	fflush(terminal);
-	call->unanswered = rc == -ETIMEDOUT || rc == -EIO;
-	if (call->unanswered)
-		fprintf(call->err, "%s; to run without this question, use %s\n",
-			rc == -EIO ? "The terminal cannot be read" : "No answer within a minute",
-			instead);
+	if (rc == -ETIMEDOUT || rc == -EIO)
+		terminal_give_up(
+			call, rc == -EIO ? UNREADABLE : "No answer within a minute", instead);
 	return NULL;
 }
 
@@ -245,6 +257,11 @@ char *ask_hidden(struct call *call, const char *question, const char *instead)
 	struct hidden_input input;
 	char *line;
 
+	/* Switching off the echo would stop such a job, and it would outlast its minute. */
+	if (output_is_redirected(call) && terminal_is_in_background(call)) {
+		terminal_give_up(call, UNREADABLE, instead);
+		return NULL;
+	}
 	if (!hidden_input_begin(&input, call->in))
 		return ask_line(call, call->err, question, instead);
 	line = terminal_ask(call, question, instead, &input.mask);

@@ -111,6 +111,13 @@ def test_a_job_in_the_background_is_not_stopped_by_its_question(mgt1, tmp_path):
     assert "use --yes" in (tmp_path / "log").read_text() and "x1" in mgt1.run("nodelist")
 
 
+def test_a_job_in_the_background_is_not_stopped_by_a_password(mgt1, tmp_path):
+    pid, terminal = shell(mgt1, "collective dump new >log 2>&1 & wait $!; status=$?; echo ended; exit $status",
+                          tmp_path, "-m")
+    assert finish(pid, terminal, b"ended")[0] == 1
+    assert "use --password-file" in (tmp_path / "log").read_text() and not (tmp_path / "new").exists()
+
+
 def test_a_script_without_a_terminal_is_not_asked(mgt1):
     assert "deleted 2 nodes" in collective(mgt1, "restore", os.path.join(mgt1.home, "backup"), "--replace").out
 
