@@ -537,6 +537,8 @@ int dump_to(struct call *call, const char *folder, json *request)
 	CLEANUP(dump_state_done)
 	struct dump_state d = {.files = dump_files_new(config), .config = config};
 
+	if (call_option(call, "redact"))
+		dump_files_set_redacted(d.files);
 	if (call_option(call, "for-confluent"))
 		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
 	if (dump_write(call, &d, folder, request) != CLI_OK)

@@ -82,9 +82,9 @@ struct dump_files {
 	bool partial;
 	struct entries nodes, groups;
 	json *users, *usergroups;
-	json *globals;	 /* NULL: none */
-	json *key_ids;	 /* of the collective keys that the secrets are sealed with */
-	bool unsealed;	 /* a secret has another form, as when it is redacted */
+	json *globals; /* NULL: none */
+	json *key_ids; /* of the collective keys that the secrets are sealed with */
+	bool redacted;
 	bool config;	 /* only DUMP_CONFIG is written */
 	bool incomplete; /* a node could not be printed */
 };
@@ -163,8 +163,6 @@ static void dump_files_note_secrets(struct dump_files *f, const json *entry)
 
 		if (id && !list_has(f->key_ids, id))
 			json_add_str(f->key_ids, id);
-		else if (secret && !id)
-			f->unsealed = true;
 	}
 }
 
@@ -201,6 +199,11 @@ void dump_files_account(struct dump_files *f, bool user, const char *name, const
 {
 	if (json_is_object(entry))
 		json_set(user ? f->users : f->usergroups, name, json_clone(entry));
+}
+
+void dump_files_set_redacted(struct dump_files *f)
+{
+	f->redacted = true;
 }
 
 void dump_files_set_partial(struct dump_files *f)
@@ -387,7 +390,7 @@ static int check_kept_keys(const struct dump_files *f, const char *folder, struc
 
 	if (file_is_missing(path))
 		return 0;
-	if (f->unsealed)
+	if (f->redacted)
 		return err_set(err, -EEXIST,
 			"%s has the keys of a backup, which a dump without secrets must not "
 			"replace: choose another folder; nothing was written",

@@ -45,6 +45,8 @@ struct dump_files;
 /* config: DUMP_CONFIG is written in place of a backup; the caller reduces the entries. */
 struct dump_files *dump_files_new(bool config);
 void dump_files_free(struct dump_files *f);
+/* The dump lacks secrets and hashes, so it must not replace one that has keys. */
+void dump_files_set_redacted(struct dump_files *f);
 /* The dump lacks nodes. DUMP_PARTIAL takes the place of main.json, so that no release replaces the database with it. */
 void dump_files_set_partial(struct dump_files *f);
 

@@ -254,6 +254,7 @@ def test_a_nightly_dump_without_keys_keeps_those_that_open_it(source, target, fo
 def test_the_keys_of_a_dump_without_secrets_open_later_ones(target, folder, password_file):
     target.run("nodedefine n1")
     collective(target, "dump", folder, "-p", password_file)
+    assert "must not replace" in collective(target, "dump", folder, "--redact", "--force", rc=1).err
     target.run("nodeattrib n1 bmcpass=first")
     collective(target, "dump", folder, "--skipkeys", "--force")
     assert "cryptvalue" in pathlib.Path(folder, "main.json").read_text(encoding="utf-8")
