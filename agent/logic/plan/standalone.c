@@ -187,12 +187,15 @@ static void note_deployments(const struct standalone *s, struct notes *notes)
 		CLEANUP(freep) char *profile = harmful_value(s, i, DEPLOYMENT_PENDING);
 		CLEANUP(freep) char *armed = harmful_value(s, i, APIKEY_ARMED);
 		CLEANUP(freep) char *token = harmful_value(s, i, APIKEY_TOKEN);
+		CLEANUP(freep) char *lock = value_of(s, i, DEPLOYMENT_LOCK);
 
 		if (!profile && !armed && !token)
 			continue;
 		bitset_add(&waiting, i);
-		comeback_hold(
-			&held, db_node_name(s->db, i), profile ? profile : "", armed ? armed : "");
+		/* nodeattrib refuses the whole line if one of its nodes is locked. */
+		if (!text_eq(lock, "locked"))
+			comeback_hold(&held, db_node_name(s->db, i), profile ? profile : "",
+				armed ? armed : "");
 	}
 	if (bitset_count(&waiting) == 0)
 		return;
