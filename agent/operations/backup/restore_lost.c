@@ -43,6 +43,7 @@ struct restore_lost {
 	size_t n_later;
 	struct noderange_list touched; /* their objects, as keys */
 	struct noderange_list numbers; /* the id.index of the database's nodes */
+	uint32_t *numbered;	       /* the node of each of these */
 	struct object *objects;	       /* NULL: not listed yet */
 	size_t n, at;
 };
@@ -264,25 +265,6 @@ static int64_t object_revision(const struct db *db, const struct object *o)
 	return newest;
 }
 
-/* For an object that only the cache has. Returns NULL if it was removed since. */
-static json *lost_revive(struct restore_lost *l, const struct object *o, const json *cached)
-{
-	struct db_value index;
-	uint32_t node;
-	json *entry;
-
-	if (lost_decide(l, o, existence(o->node), cached, NULL) != LOST_RETURNS) {
-		if (object_revision(l->cache->db, o) > l->fork.shared)
-			lost_report(l, o, "all (removed" SINCE ")");
-		return NULL;
-	}
-	entry = json_clone(cached);
-	if (o->node && db_node_find(l->cache->db, o->name, &node) &&
-		db_node_own(l->cache->db, node, INDEX, &index) && set_has(&l->numbers, index.text))
-		json_remove(entry, INDEX);
-	return entry;
-}
-
 /* For an object that only the database has. True: --replace may repeat its deletion. A failover is no use of a node. */
 static bool lost_was_deleted(struct restore_lost *l, const struct object *o, const json *present)
 {
@@ -306,6 +288,50 @@ static bool lost_was_deleted(struct restore_lost *l, const struct object *o, con
 			return false;
 	}
 	return true;
+}
+
+/* For a node of the database whose number another name has in the cache. True: it was renamed in the lost changes, and stays. */
+static bool lost_keeps_former_name(struct restore_lost *l, uint32_t node)
+{
+	const struct db *db = l->reader->db;
+	CLEANUP(freep) char *name = xstrdup(db_node_name(db, node));
+	const struct object o = {name, true};
+	CLEANUP(json_freep) json *present = entry_of(db, &o);
+	struct db_value index;
+	uint32_t other;
+
+	return db_node_own(db, node, INDEX, &index) && index.mod_revision <= l->fork.settled &&
+	       !db_node_find(l->cache->db, name, &other) &&
+	       !(l->reader->replaces && lost_was_deleted(l, &o, present));
+}
+
+/* For an object that only the cache has. Returns NULL if it was removed since, or would be a second node for one machine. */
+static json *lost_revive(struct restore_lost *l, const struct object *o, const json *cached)
+{
+	struct db_value index;
+	uint32_t node, number;
+	json *entry;
+
+	if (lost_decide(l, o, existence(o->node), cached, NULL) != LOST_RETURNS) {
+		if (object_revision(l->cache->db, o) > l->fork.shared)
+			lost_report(l, o, "all (removed" SINCE ")");
+		return NULL;
+	}
+	if (!o->node || !db_node_find(l->cache->db, o->name, &node) ||
+		!db_node_own(l->cache->db, node, INDEX, &index) ||
+		!noderange_list_find(&l->numbers, index.text, strlen(index.text), &number))
+		return json_clone(cached);
+	if (lost_keeps_former_name(l, l->numbered[number])) {
+		CLEANUP(freep)
+		char *what = xasprintf("its name (it is %s now)",
+			db_node_name(l->reader->db, l->numbered[number]));
+
+		lost_report(l, o, what);
+		return NULL;
+	}
+	entry = json_clone(cached);
+	json_remove(entry, INDEX);
+	return entry;
 }
 
 static void lost_feed_object(struct restore_lost *l, const struct object *o)
@@ -350,6 +376,7 @@ static void lost_list_objects(struct restore_lost *l)
 	uint32_t node, number;
 
 	l->objects = xcalloc(l->cache->n + n_groups + db_node_count(db) + 1, sizeof(*l->objects));
+	l->numbered = xcalloc(db_node_count(db) + 1, sizeof(*l->numbered));
 	for (size_t i = 0; i < l->cache->n; i++)
 		lost_add_object(l, i >= l->cache->n_groups, l->cache->objects[i].name);
 	for (size_t i = 0; i < n_groups; i++) {
@@ -357,8 +384,10 @@ static void lost_list_objects(struct restore_lost *l)
 			lost_add_object(l, false, db_group_name(db, groups[i]));
 	}
 	bitset_foreach (node, db_nodes(db)) {
-		if (db_node_own(db, node, INDEX, &index))
-			set_add(&l->numbers, index.text);
+		if (db_node_own(db, node, INDEX, &index) &&
+			noderange_list_add(&l->numbers, index.text, strlen(index.text), &number) >=
+				0)
+			l->numbered[number] = node;
 		if (!db_node_find(cache, db_node_name(db, node), &number))
 			lost_add_object(l, true, db_node_name(db, node));
 	}
@@ -513,6 +542,7 @@ void restore_lost_free(struct restore_lost *l)
 		free(l->objects[i].name);
 	noderange_list_done(&l->touched);
 	noderange_list_done(&l->numbers);
+	free(l->numbered);
 	free(l->objects);
 	free(l->later);
 	free(l);

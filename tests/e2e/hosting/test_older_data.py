@@ -227,6 +227,7 @@ def test_a_saved_cache_brings_back_what_was_lost_and_keeps_later_work(new_site):
     site = new_site(confluent=None)
     members = mgt1, mgt2 = site.grown(2)
     mgt1.run("nodedefine n1-n8 info.note=old location.u=1")
+    mgt1.run("nodedefine old1")
     for user in ("ann", "bob", "eve", "max"):
         mgt1.request("create", "/users/", {"name": user, "role": "Monitor"})
     save_snapshot(mgt1)
@@ -234,6 +235,7 @@ def test_a_saved_cache_brings_back_what_was_lost_and_keeps_later_work(new_site):
     mgt1.run("nodeattrib n5 -c location.u")
     mgt1.run("noderemove n7,n8")
     mgt1.request("delete", "/users/max")
+    mgt1.run("noderename old1 renamed1")
     mgt1.run("nodegroupdefine rack location.u=9")
     mgt1.run(f"nodedefine new1-new2 groups=rack info.note=lost {ARM}")
     for user in ("ann", "bob", "eve"):
@@ -256,7 +258,8 @@ def test_a_saved_cache_brings_back_what_was_lost_and_keeps_later_work(new_site):
     assert answer.rc == 0, answer
     assert re.findall("Not restored for (.*) since etcd was replaced", answer.err) == [
         "user bob: all (changed", "user eve: all (removed", "n[2:3]: info.note (changed", "n4: all (removed"], answer
-    assert re.findall("Not restored for (.*): its deletion", answer.err) == ["user max", "n7"], answer
+    assert re.findall("Not restored for (.*): its deletion", answer.err) == ["user max", "n7,old1"], answer
+    assert "renamed1: its name (it is old1 now)" in answer.err and "renamed1" not in mgt1.run("nodelist"), answer
     assert notes(mgt1) == [
         "n1: lost", "n1: u: 2", "n2: later", "n2: u: 1", "n3: u: 1", "n5: old", "n7: old", "n7: u: 1", "n8: old",
         "n8: u: 2", "new1: lost", "new1: u: 9", "new2: lost", "new2: u: 9", "other: later"]
@@ -272,6 +275,7 @@ def test_a_saved_cache_brings_back_what_was_lost_and_keeps_later_work(new_site):
     assert answer.rc == 0 and "new2" in answer.err and "n1: secret.hardwaremanagementpassword (" in answer.err, answer
     assert notes(mgt2) == [line for line in before if not line.startswith("n7")]
     assert not site.stored("n1", "secret.hardwaremanagementpassword") and "max" not in roles(mgt2)
+    assert {"old1", "renamed1"} & set(mgt2.run("nodelist").split()) == {"renamed1"}
 
     assert mgt2.collective("restore", "--only", "n4", saved_cache(mgt2)).rc == 0
     assert "n4: lost" in notes(mgt2)
