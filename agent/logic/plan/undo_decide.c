@@ -312,6 +312,18 @@ static bool is_diskless(const struct deciding *d, const char *name, const char *
 		d->db, d->object->name, profile, env->is_diskless, env->site);
 }
 
+/* A restore arms only diskless nodes. On another node it writes these values to keep what a group has given it so far. */
+static bool is_kept_by_restore(const struct deciding *d, const char *name)
+{
+	const struct undo_env *env = &d->undo->env;
+	CLEANUP(secret_freep) char *own = present_value(d, DEPLOYMENT_PENDING);
+	CLEANUP(secret_freep) char *profile = effective_value(d, DEPLOYMENT_PENDING, own, NULL);
+
+	return d->object->restored &&
+	       (text_eq(name, DEPLOYMENT_PENDING) || text_eq(name, APIKEY_ARMED)) &&
+	       !env->is_diskless(profile, env->site);
+}
+
 static const char *objection(
 	const struct deciding *d, const char *name, const char *now, const char *then)
 {
@@ -332,6 +344,8 @@ static void guard_node(struct deciding *d, const char *name)
 	const char *why = objection(d, name, now, then);
 	bool overrides;
 
+	if (edit && *now && !*then && is_kept_by_restore(d, name))
+		edit_drop(d->edits, edit);
 	if (!why)
 		return;
 	edit_drop(d->edits, edit);

@@ -665,6 +665,11 @@ static void restore_write_next(struct command *cmd)
 		restore_write(r, TAKE(r->delete_nodes), restore_on_written);
 		return;
 	}
+	/* An entry for nothing would hide the last real change from a plain undo. */
+	if (r->at == r->counts.deleted_groups && !r->changed) {
+		restore_succeed(cmd);
+		return;
+	}
 	if (r->at == r->counts.deleted_groups) {
 		CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
 

@@ -78,6 +78,29 @@ def test_the_backup_of_another_site_is_undone_and_redone_with_its_users(members,
     assert contents(mgt1) == restored
 
 
+def test_a_node_that_waits_through_a_deleted_group_goes_on_waiting(members, tmp_path):
+    mgt1 = members[0]
+    mgt1.run("nodedefine n1")
+    monday = dump(mgt1, tmp_path)
+    mgt1.run("nodegroupdefine new nodes=n1 deployment.pendingprofile=el9 deployment.apiarmed=once")
+    waiting = "nodelist deployment.pendingprofile=el9@deployment.apiarmed=once"
+    way_back = restore(mgt1, monday, "--replace")
+    assert mgt1.run(waiting) == "n1\n"
+    collective(mgt1, *way_back, rc=PARTIAL)
+    assert mgt1.run(waiting) == mgt1.run("nodelist new") == "n1\n"
+
+
+def test_a_restore_that_changes_nothing_does_not_hide_the_one_before(members, tmp_path):
+    mgt1 = members[0]
+    mgt1.run("nodedefine n1 location.u=1")
+    monday = dump(mgt1, tmp_path)
+    mgt1.run("nodeattrib n1 location.u=2")
+    for _ in range(2):
+        collective(mgt1, "restore", monday, "--merge")
+    collective(mgt1, "undo", "--yes")
+    assert mgt1.run("nodelist location.u=2") == "n1\n"
+
+
 def test_a_user_that_was_changed_since_stays(members, tmp_path):
     mgt1 = members[0]
     save(tmp_path, {"nodes": {}, "users": {name: {"role": "Monitor"} for name in ("bob", "eve")}})
