@@ -11,6 +11,7 @@ import threading
 
 import pytest
 
+from harness.base.terminal import finish, on_terminal, read_until
 from harness.base.wait import wait_until
 
 pytestmark = pytest.mark.usefixtures("short_leases")
@@ -172,15 +173,19 @@ def test_without_a_cache_no_node_is_armed_and_a_later_member_brings_keys_and_loc
 
 
 @pytest.mark.takes(25)
-def test_a_rescue_from_the_newest_data_keeps_all(new_site):
+def test_a_rescue_from_the_newest_data_keeps_all(new_site, tmp_path):
     site = new_site(confluent=None)
     members = mgt1, mgt2 = site.grown(2)
     mgt1.run(f"nodedefine n1 {ARM}")
     site.saved(members)
     mgt1.power_off()
     mgt2.loses_quorum()
-    answer = mgt2.collective("rescue", "--yes", "--lost", "mgt1")
-    assert answer.rc == 0 and "Warning" not in answer.err, answer
+    log = tmp_path / "log"
+    line = f"{mgt2.command} -s {mgt2.socket} rescue >{log} 2>&1; status=$?; echo ended; exit $status"
+    pid, terminal = on_terminal("/bin/sh", ["sh", "-c", line], dict(os.environ))
+    read_until(terminal, b"type the names of the lost servers (mgt1): ")
+    os.write(terminal, b"mgt1\n")
+    assert finish(pid, terminal, b"ended")[0] == 0 and "Warning" not in log.read_text(), log.read_text()
     assert state(mgt2, "n1") == {"pendingprofile": "el9", "apiarmed": "once"}
 
 
