@@ -78,7 +78,7 @@ groups:
           description: collective status has the details and the remedy.
 
       # The next three report what never lasts long enough for the rules above. The second term here is for a server
-      # that keeps rebooting in order, and for a leader before 0.4.0.
+      # that keeps rebooting in order.
       - alert: CollectiveMemberFlapping
         expr: |
           max by (job, member) (collective_member_recent_failures) >= 3

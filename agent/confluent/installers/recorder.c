@@ -12,7 +12,6 @@
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/client.h"
-#include "identity/address.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -159,7 +158,7 @@ static void recorder_update(struct recorder *r, const char *boot)
 					    .outage = outage && !outage->starting,
 				    });
 	/* A server that has just returned does not have its address yet. */
-	r->list.floats = r->list.n > 0 && (r->list.floats || r->floats || address_subnet_floats());
+	r->list.floats = r->list.n > 0 && (r->list.floats || r->floats);
 	value = installers_encode(&r->list);
 	recorder_write(r, name, value);
 	if (member_leads(r->member))

@@ -121,8 +121,6 @@ struct own_facts {
 	const char *unreached;
 	const char *floating,
 		*floating_held;	     /* the addresses that it expects, and holds, with commas */
-	const char *only_floats;     /* one in whose subnet it has no fixed address */
-	const char *no_floating;     /* all of them, if it then holds none */
 	const char *address_missing; /* with the substitute, if it uses one */
 	bool behind;
 };

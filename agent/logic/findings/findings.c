@@ -355,6 +355,21 @@ void findings_done(struct findings *list)
 
 /* ---- silencing ---- */
 
+/* The ids of findings that no longer exist. Configurations and scripts may still name them, so they are accepted. */
+static const char *const retired_ids[] = {
+	"floating_none",
+	"floating_only",
+};
+
+static bool finding_is_retired(const char *id)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(retired_ids); i++) {
+		if (text_eq(retired_ids[i], id))
+			return true;
+	}
+	return false;
+}
+
 /* Moves *list to its next id, and returns the length; 0: there is none. */
 static size_t silence_next(const char **list)
 {
@@ -392,7 +407,7 @@ int findings_check_silence(const char *silence, struct err *why)
 		CLEANUP(freep) char *id = xstrndup(silence, len);
 		enum finding_id row = finding_find(id);
 
-		if (row == FINDING_ROWS)
+		if (row == FINDING_ROWS && !finding_is_retired(id))
 			return silence_refuse(id, why);
 		/* nothing else is known then */
 		if (row == FINDING_QUORUM || row == FINDING_REMOVED)

@@ -97,7 +97,7 @@ size_t finding_public_len(const char *id, const char *text);
 
 /* silence: ids with blanks or commas between them, or NULL. */
 bool findings_is_silenced(const char *silence, const char *id);
-/* -EINVAL: why names the first id that is unknown or cannot be silenced. */
+/* -EINVAL: why names the first id that is unknown or cannot be silenced. The id of a retired finding is accepted. */
 int findings_check_silence(const char *silence, struct err *why);
 
 /* Appends the table for docs/reference/findings.md. */

@@ -280,10 +280,8 @@ static void ports_connect_web(struct inspection *in, const struct address_list *
 	inspect_problem(in, "web", "nothing is listening on port 443");
 }
 
-/* With the recipe of release 0.7.0, confluent itself names the floating address. */
 void inspect_floating(struct inspection *in)
 {
-	CLEANUP(address_survey_freep) struct address_survey *kernel = address_survey_new();
 	json *list = json_set(in->report, "named", json_new_array());
 	struct floating moved, named;
 	bool floats = false;
@@ -295,8 +293,7 @@ void inspect_floating(struct inspection *in)
 		floats |= floating_has(&moved, named.at[i]);
 	}
 	json_set_bool(in->report, "floats", floats);
-	if (floats || moved.script == FLOATING_SCRIPT_OTHER ||
-		address_survey_only_floats(kernel, &moved))
+	if (floats || !moved.for_nodes)
 		return;
 	for (size_t i = 0; i < moved.n; i++)
 		inspect_problem(in, "unnamed", "%s", moved.at[i]);

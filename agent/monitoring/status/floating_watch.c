@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "core/features.h"
 #include "core/roster.h"
 #include "findings/holders.h"
 #include "identity/address.h"
@@ -41,11 +40,10 @@ void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
 	CLEANUP(address_survey_freep) struct address_survey *kernel = NULL;
 	char *expected = NULL, *held = NULL;
 	struct floating floating;
-	const char *bare;
 	const json *it;
 
 	floating_read_active(&floating);
-	if (floating.script == FLOATING_SCRIPT_OTHER)
+	if (!floating.for_nodes)
 		floating.n = 0;
 	json_foreach (it, w->named) {
 		if (json_text(it))
@@ -61,9 +59,6 @@ void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
 	}
 	own->floating = gather_keep(g, expected);
 	own->floating_held = gather_keep(g, held);
-	bare = address_survey_only_floats(kernel, &floating);
-	own->only_floats = gather_keep(g, xstrdup_null(bare));
-	own->no_floating = own->only_floats && !held ? own->floating : NULL;
 }
 
 /* ---- all members ---- */
@@ -106,26 +101,13 @@ static void reading_on_record(const struct store_kv *kv, void *arg)
 	}
 }
 
-static bool members_all_report(const struct roster *roster)
-{
-	const struct roster_member *all[ROSTER_MAX];
-	unsigned n = MIN(roster_list(roster, ROSTER_ACTIVE, NULL, all, ROSTER_MAX), ROSTER_MAX);
-
-	for (unsigned i = 0; i < n; i++) {
-		if (!member_can(all[i], FEATURE_FLOATING))
-			return false;
-	}
-	return true;
-}
-
 void floating_watch_update(struct floating_watch *w, struct gather *g)
 {
 	struct reading r = {.g = g, .complete = true};
 
 	if (g->facts.quorum)
 		replica_each_below(member_replica(g->member), KEY_STATUS, reading_on_record, &r);
-	r.complete = r.complete && r.n && members_all_report(member_roster(g->member));
-	holders_update(&w->holders, r.all, r.n, r.complete, loop_now(g->env->rt->loop));
+	holders_update(&w->holders, r.all, r.n, r.complete && r.n > 0, loop_now(g->env->rt->loop));
 	free(r.all);
 }
 

@@ -279,33 +279,6 @@ const char *address_survey_near(
 	return lasting_of(s->all, s->n, in_network ? in_network : on_interface)->text;
 }
 
-static bool survey_has_fixed(const struct address_survey *s, const char *neighbour)
-{
-	const int family = strchr(neighbour, ':') ? AF_INET6 : AF_INET;
-	unsigned char bytes[sizeof(struct in6_addr)] = {0};
-
-	if (inet_pton(family, neighbour, bytes) != 1)
-		return false;
-	for (size_t i = 0; i < s->n; i++) {
-		const struct local_address *a = &s->all[i];
-
-		if (a->info.ifa_family == family && a->tenure != TENURE_VIRTUAL &&
-			network_contains(a, bytes))
-			return true;
-	}
-	return false;
-}
-
-const char *address_survey_only_floats(
-	const struct address_survey *s, const struct floating *floating)
-{
-	for (size_t i = 0; i < floating->n && floating->script == FLOATING_SCRIPT_FORMER; i++) {
-		if (!survey_has_fixed(s, floating->at[i]))
-			return floating->at[i];
-	}
-	return NULL;
-}
-
 uint64_t address_survey_digest(const struct address_survey *s)
 {
 	static const struct hash_key fixed;
@@ -322,26 +295,6 @@ char *address_lasting(const char *address)
 	const struct local_address *given = survey_find(s, address);
 
 	return xstrdup(given ? lasting_of(s->all, s->n, given)->text : address);
-}
-
-bool address_subnet_floats(void)
-{
-	CLEANUP(freep) struct local_address *all = NULL;
-	struct floating active;
-	size_t n;
-
-	floating_read_active(&active);
-	n = active.n ? local_addresses(&all) : 0;
-	for (size_t i = 0; i < n; i++) {
-		bool alone = all[i].tenure == TENURE_VIRTUAL;
-
-		for (size_t k = 0; k < n && alone; k++)
-			alone = all[k].tenure == TENURE_VIRTUAL ||
-				!is_alternative(&all[k], &all[i]);
-		if (alone)
-			return true;
-	}
-	return false;
 }
 
 /* False: it is no address, or one with a zone, which only this host understands. */

@@ -14,8 +14,6 @@
 #define ADDRESS_LIST_MAX  16
 #define ADDRESS_PLACE_MAX 24
 
-struct floating;
-
 struct address_list {
 	size_t n;
 	char *at[ADDRESS_LIST_MAX]; /* the preferred one first; at least one */
@@ -52,18 +50,12 @@ const char *address_survey_successor(const struct address_survey *survey, const 
  * `address` was; "": not known. */
 const char *address_survey_near(
 	const struct address_survey *survey, const char *address, const char *place);
-/* Returns one of these addresses in whose subnet this server has no fixed one, if keepalived follows the recipe of release
- * 0.7.0. The string belongs to `floating`. */
-const char *address_survey_only_floats(
-	const struct address_survey *survey, const struct floating *floating);
 /* It is the same for the same addresses. */
 uint64_t address_survey_digest(const struct address_survey *survey);
 
 /* Returns the address of this host in the same network that can be expected to last longest, or else `address`.
  * For one of keepalived (identity/floating.h) it also considers other networks. The caller frees it. */
 char *address_lasting(const char *address);
-/* True: in some subnet, this host has no address but those that keepalived moves. */
-bool address_subnet_floats(void);
 /* True: the kernel has no route to this address. False for names. */
 bool address_lacks_route(const char *address);
 /* True: an interface has this address, also if the list is too short for it. */

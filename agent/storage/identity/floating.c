@@ -73,10 +73,8 @@ static void parse_script(struct floating *found, const char *path)
 {
 	const char *name = path ? strrchr(path, '/') : NULL;
 
-	if (text_eq(name, "/serves-nodes"))
-		found->script = FLOATING_SCRIPT_FORMER;
-	else if (text_eq(name, "/collective-serves-nodes"))
-		found->script = FLOATING_SCRIPT_PRESENT;
+	if (text_eq(name, "/collective-serves-nodes"))
+		found->for_nodes = true;
 }
 
 static void parse_line(struct parser *p, const char *path, char *line)
@@ -126,7 +124,7 @@ void floating_read(struct floating *ret, const char *path)
 	struct parser p = {.found = ret};
 
 	ret->n = 0;
-	ret->script = FLOATING_SCRIPT_OTHER;
+	ret->for_nodes = false;
 	(void)gethostname(p.host, sizeof(p.host) - 1);
 	p.host[strcspn(p.host, ".")] = '\0';
 	parse_file(&p, path);
@@ -135,7 +133,7 @@ void floating_read(struct floating *ret, const char *path)
 void floating_read_active(struct floating *ret)
 {
 	ret->n = 0;
-	ret->script = FLOATING_SCRIPT_OTHER;
+	ret->for_nodes = false;
 	if (file_exists("/run/keepalived.pid") ||
 		file_exists("/etc/systemd/system/multi-user.target.wants/keepalived.service"))
 		floating_read(ret, FLOATING_CONF);

@@ -14,17 +14,10 @@
 #define FLOATING_CONF "/etc/keepalived/keepalived.conf"
 #define FLOATING_MAX  256
 
-/* The health script in keepalived's configuration. */
-enum floating_script {
-	FLOATING_SCRIPT_OTHER,	/* none of this package: the addresses may have any purpose */
-	FLOATING_SCRIPT_FORMER, /* that of release 0.7.0 */
-	FLOATING_SCRIPT_PRESENT,
-};
-
 struct floating {
 	char at[FLOATING_MAX][INET6_ADDRSTRLEN]; /* as inet_ntop() writes them */
 	size_t n;
-	enum floating_script script;
+	bool for_nodes; /* keepalived runs this package's health script; otherwise the addresses may have any purpose */
 };
 
 void floating_read(struct floating *ret, const char *path);

@@ -9,11 +9,11 @@ from harness.base.wait import holds_for, wait_until
 from harness.confluent.confluent_control import discover, node_uuid
 from harness.deployment.installer import together
 from harness.deployment.real_nodes import assert_installed, begin, findings, ip, settle
-from harness.deployment.small_site import RELAY, Head, Operator, SmallSite
+from harness.deployment.small_site import RELAY, Operator, SmallSite
 from harness.machines.confluent_steps import repeat
 from harness.manual.pages import blocks
 from harness.network.firewall import rules
-from harness.network.keepalived import HEALTH
+from harness.network.keepalived import HEALTH, floating, for_server
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
@@ -23,7 +23,9 @@ EDIT = (r"sed -i -E 's/=eth0/=lan/; s,^( +)10.1.0.1(.)/16.*,&\n\1 10.4.0.1\2/24 
 FURTHER = "10.4.0.11 10.4.0.12 10.4.0.13 fd01::11 fd01::12 fd01::13"
 
 
-def boot(site):
+@pytest.fixture(name="site", scope="module")
+def make_site():
+    site = SmallSite()
     try:
         site.boot()
         repeat(site.servers["mgt1"], "nodepower compute")
@@ -33,22 +35,11 @@ def boot(site):
         site.close()
 
 
-@pytest.fixture(name="site", scope="module")
-def make_site():
-    yield from boot(SmallSite())
-
-
-def for_server(server, line):
-    """The manual's lines are for mgt2 with Apache."""
-    for address in ("10.1.0.22/", "10.1.0.2/", "10.1.0.12/"):
-        line = line.replace(address, f"{address[:-2]}{server.name[3]}/")
+def for_web_server(server, line):
+    """The manual's lines are for Apache, and mgt3 has nginx."""
     if server.name == "mgt3":
         line = line.replace("apache.conf", "nginx.conf").replace("/etc/httpd/", "/etc/nginx/")
-    return line.replace("eth0", "lan")
-
-
-def floating(server):
-    return f"10.1.0.1{server.name[3]}"
+    return for_server(server, line)
 
 
 def wait_preferred(site):
@@ -91,7 +82,7 @@ def test_the_recipe_is_applied_to_a_site_in_use(site):
     (lines,) = blocks("Survive the loss of a server", "deployment.md")
     with Operator(mgt1):
         for server in site.servers.values():
-            copy, certify, start, name, reload = (for_server(server, line) for line in lines)
+            copy, certify, start, name, reload = (for_web_server(server, line) for line in lines)
             for line in (copy, EDIT, f"{certify} {FURTHER}", start):
                 server.type(line)
             assert server.name == wait_finding(mgt1, "floating_unused", "check")["member"]
@@ -202,94 +193,14 @@ def test_the_recipe_is_removed_from_a_site_in_use(site):
         node.write("/etc/yum.repos.d/os.repo", f"baseurl=https://{node.configured('deploy_server')}/\n")
     with Operator(mgt1):
         for server in site.servers.values():
-            server.type(f"{for_server(server, exchanged)} && {reload}")
+            server.type(f"{for_web_server(server, exchanged)} && {reload}")
         mgt1.type(on_nodes.strip())
         assert old.configured("deploy_server") == mgt2.address and mgt2.address in old.shell("cat /etc/yum.repos.d/*")
         begin(by_dhcp, mgt2)
         for server in site.servers.values():
             server.type("systemctl disable --now keepalived")
-            server.type(for_server(server, f"rm {rule.split('>')[1]} && {reload}"))
+            server.type(for_web_server(server, f"rm {rule.split('>')[1]} && {reload}"))
         by_dhcp.finish()
     assert_installed(mgt1, [by_dhcp])
     repeat(mgt1, "collective check")
     settle(mgt1)
-
-
-# ---- the recipe of 0.7.0 ----
-
-
-class FormerSite(SmallSite):
-    """That recipe needs members that talk in another subnet."""
-
-    INVITER = "mgt1"
-
-
-class ChangedHead(Head):
-    """It boots with the spare address of the manual as its fixed one."""
-
-    def share(self):
-        ip(self.host, f"address delete {self.address}/16 dev lan",
-           f"address add 10.1.0.2{self.name[3]}/16 brd + dev lan")
-        return super().share()
-
-
-@pytest.fixture(name="former")
-def make_former():
-    yield from boot(FormerSite())
-
-
-@pytest.mark.takes(300)
-def test_a_site_with_the_former_recipe_keeps_its_share_and_changes_over(former):
-    servers = mgt1, mgt2, _ = list(former.servers.values())
-    for server in servers:
-        server.type("sed s/=eth0/=lan/ /usr/share/collective/keepalived.conf >/etc/keepalived/keepalived.conf && "
-                    "/usr/share/collective/floating-certificate 10.1.0.1 10.1.0.2 10.1.0.3 && systemctl restart httpd")
-    for server in servers:
-        ip(server.host, f"address delete {server.address}/16 dev lan")
-    together(lambda server: server.type("systemctl enable --now keepalived"), servers)
-    wait_until(lambda: all(one.holds(one.address) for one in servers), "the addresses", every=0.5)
-    assert wait_finding(mgt1, "floating_only")["level"] == "notice"
-    settle(mgt1)
-    repeat(mgt1, "collective check")
-
-    mgt2.type("systemctl stop confluent")
-    wait_until(lambda: not mgt2.holds(mgt2.address), "the address to move", every=0.1)
-    # Unlike NFS, sshfs fails a waiting request when the next holder of the address resets its connection. systemd then
-    # starts confluent again.
-    mgt2.type("systemctl start --no-block confluent")
-    repeat(mgt2, "/usr/share/collective/serves-nodes && [ ! -e /run/collective-only-address ] && nodepower compute")
-    holds_for(lambda: mgt2.holds(mgt2.address), 5, "the address stays", every=0.5)
-
-    # A broken mount of a file server that needs no floating address is no reason to keep one.
-    broken = ("mount -t tmpfs {}:/share /var/lib/confluent; "
-              "/usr/share/collective/serves-nodes; echo $?; rm -f /run/collective-only-address")
-    for file_server, status in (("10.77.0.200", "1"), ("10.1.0.200", "0")):
-        script = "umount /var/lib/confluent; " + broken.format(file_server)
-        assert mgt2.run("unshare", "--mount", "sh", "-c", script).strip() == status
-
-    mgt2.type("systemctl stop keepalived")
-    assert wait_finding(mgt1, "floating_none")["member"] == "mgt2"
-    mgt2.type("systemctl start keepalived")
-    repeat(mgt1, "collective status --wait --timeout 20 && nodepower compute")
-
-    (lines,) = blocks("From the recipe of 0.7.0", "reference/installers.md")
-    former.SERVER = ChangedHead
-    for server in servers:
-        for line in lines:
-            server.type(for_server(server, line))
-        server.power_off()
-        booted = former.power_on(server.name)
-        wait_until(lambda s=booted: s.holds(s.address), "the address to return", every=0.5)
-        repeat(booted, "collective status --wait --timeout 60")
-    mgt1, mgt2, _ = former.servers.values()
-    wait_until(lambda: not findings(mgt1), "the notice to end", every=1)
-    repeat(mgt1, "collective check && nodepower compute")
-    node = former.nodes[0]
-    mgt1.type("nodedeploy n1 -n el -p")
-    mgt2.address = "10.1.0.22"
-    node.begin(mgt2)
-    assert node.configured("deploy_server") == "10.1.0.2"
-    node.enter("post")
-    mgt2.power_off()
-    node.finish()
-    assert_installed(mgt1, [node])

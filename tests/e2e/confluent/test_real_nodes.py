@@ -4,9 +4,10 @@ import pytest
 
 from harness.base.wait import holds_for, wait_until
 from harness.deployment.installer import meanwhile, together
-from harness.deployment.real_nodes import Cluster, Deployer, assert_installed, begin, findings, ip, settle
+from harness.deployment.real_nodes import Cluster, Deployer, assert_installed, begin, findings, settle
 from harness.machines.confluent_steps import enable, repeat
 from harness.manual.pages import blocks
+from harness.network.keepalived import floating, for_server
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
@@ -89,16 +90,15 @@ def test_a_new_member_reaches_the_old_nodes(room):
     new.type(f"nodeshell compute '{fetch} && {fetch} --cacert /etc/confluent/ca.pem'")
 
 
-def set_up_keepalived(room, servers):
-    """As the guide of 0.7.0 has it, except that the certificates come last, when `check` has missed them."""
-    copy = "cp /usr/share/collective/keepalived.conf /etc/keepalived/keepalived.conf"
-    certify = "/usr/share/collective/floating-certificate 10.1.0.1 10.1.0.2 10.1.0.3"
+def set_up_keepalived(servers):
+    """As the guide has it, except that the certificates come last, when `check` has missed them."""
+    (lines,) = blocks("Survive the loss of a server", "deployment.md")
+    copy, certify, start, name, _ = lines
     for server in servers:
-        server.type(f"{copy} && sed -i s/=eth0/=lan/ /etc/keepalived/keepalived.conf")
-        ip(server.host, f"address delete {server.address}/16 dev lan", f"address add {server.fixed}/16 dev lan")
-    room.floats = True
-    together(lambda server: server.type("systemctl enable --now keepalived"), servers)
-    wait_until(lambda: all(one.holds(one.address) for one in servers), "the addresses", every=0.5)
+        for line in (copy, "sed -i s/=eth0/=lan/ /etc/keepalived/keepalived.conf", for_server(server, name)):
+            server.type(line)
+    together(lambda server: server.type(start), servers)
+    wait_until(lambda: all(one.holds(floating(one)) for one in servers), "the addresses", every=0.5)
     assert "floating_certificate" in findings(servers[0], "check")
     for server in servers:
         server.type(f"{certify} && systemctl restart httpd")
@@ -107,7 +107,7 @@ def set_up_keepalived(room, servers):
 @pytest.mark.takes(90)
 def test_installations_finish_through_a_power_failure_with_keepalived(room):
     servers = mgt1, mgt2, mgt3 = [room.servers[name] for name in room.NAMES]
-    set_up_keepalived(room, servers)
+    set_up_keepalived(servers)
     repeat(mgt1, "collective check")
     assert together(lambda node: begin(node, mgt2), room.nodes) == [mgt2] * 3
     first, second, third = room.nodes
@@ -125,10 +125,10 @@ def test_installations_finish_through_a_power_failure_with_keepalived(room):
     room.wire.isolate(mgt2.host)
     mgt2 = room.power_on("mgt2")
     repeat(mgt2, "curl -ks -o /dev/null -w '%{http_code}' https://localhost/confluent-api/ | grep 401")
-    holds_for(lambda: mgt3.holds(mgt2.address), 5, "the address stays away", every=0.5)
+    holds_for(lambda: mgt3.holds(floating(mgt2)), 5, "the address stays away", every=0.5)
     assert "MASTER" not in mgt2.run("journalctl", "-b", "-u", "keepalived")
     room.wire.rejoin(mgt2.host)
-    wait_until(lambda: mgt2.holds(mgt2.address), "the address to return", every=0.2)
+    wait_until(lambda: mgt2.holds(floating(mgt2)), "the address to return", every=0.2)
     third.finish()
     assert_installed(mgt1, room.nodes)
     settle(mgt1)

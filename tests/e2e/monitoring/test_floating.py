@@ -3,9 +3,9 @@
 import pytest
 
 from harness import EVENTUALLY
-from harness.member.findings import findings, wait_finding, wait_no_finding
+from harness.member.findings import wait_finding, wait_no_finding
 from harness.network.firewall import on
-from harness.network.keepalived import FORMER_HEALTH, HEALTH, mount_configuration
+from harness.network.keepalived import HEALTH, mount_configuration
 from harness.network.networks import Namespaces
 
 
@@ -31,15 +31,3 @@ def test_addresses_that_nobody_or_several_hold_are_reported(new_site):
     on(mgt2, "ip", "address", "add", "10.77.0.112/24", "dev", "wire")
     wait_no_finding(mgt1, "floating_shared")
     wait_no_finding(mgt1, "floating_unheld")
-    assert not findings(mgt1, "floating_only")
-
-
-def test_a_server_with_the_former_recipe_is_told_the_way_to_the_new_one(new_site):
-    site = new_site(network=Namespaces(), confluent=None)
-    mgt1, _ = site.found(prepare=configured("10.88.0.1/24", script=FORMER_HEALTH))
-    assert wait_finding(mgt1, "floating_none")["level"] == "warning"
-    on(mgt1, "ip", "address", "add", "10.88.0.1/24", "dev", "wire")
-    wait_no_finding(mgt1, "floating_none")
-    assert "From the recipe of 0.7.0" in wait_finding(mgt1, "floating_only")["remedy"]
-    on(mgt1, "ip", "address", "add", "10.88.0.21/24", "dev", "wire")
-    wait_no_finding(mgt1, "floating_only")

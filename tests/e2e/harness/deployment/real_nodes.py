@@ -79,14 +79,12 @@ class Plugged(Server):
     def __init__(self, room, name, host=None):
         number = int(name[3:]) if name.startswith("mgt") else 100 + int(name[1:])
         self.address, self.mac = f"10.1.0.{number}", f"02:00:00:00:00:{number:02x}"
-        self.fixed = f"10.2.0.{number}"
         self.has_power = True
         host = host or room.wire.host(name)
         # The kernel takes the peer's index only if the other end has one, too.
         ip(room.switch, f"link add {name} index {1000 + number} up master bridge type veth "
            f"peer name lan index {LAN_INDEX} address {self.mac} netns /proc/{os.getpid()}/fd/{host.namespace}")
-        ip(host, f"address add {self.fixed if room.floats and number < 100 else self.address}/16 brd + dev lan",
-           "link set lan up")
+        ip(host, f"address add {self.address}/16 brd + dev lan", "link set lan up")
         super().__init__(room, name, host)
 
     def software(self):
@@ -186,7 +184,7 @@ class Node(Plugged):
 
 
 class Cluster(Room):
-    """Three members, and the nodes n1 to n3 in the group compute. `floats`: servers boot without their address."""
+    """Three members, and the nodes n1 to n3 in the group compute."""
 
     SERVER = Deployer
     INVITER = "mgt1"
@@ -198,7 +196,7 @@ class Cluster(Room):
             if not shutil.which(program):
                 missing(f"{program} is not installed")
         super().__init__()
-        self.nodes, self.floats = [], False
+        self.nodes = []
         self.shared = pathlib.Path(self.folder, "shared")
         self.shared.mkdir()
         os.chown(self.shared, 913, 913)

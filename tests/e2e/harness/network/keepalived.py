@@ -1,11 +1,22 @@
-"""The files by which an agent knows keepalived's addresses."""
+"""The files by which an agent knows keepalived's addresses, and the addresses of the guide's recipe."""
 
 import pathlib
 import tempfile
 
 
 HEALTH = "/usr/libexec/keepalived/collective-serves-nodes"
-FORMER_HEALTH = "/usr/share/collective/serves-nodes"
+
+
+def floating(server):
+    """The address that this server prefers in the guide's example."""
+    return f"10.1.0.1{server.name[3]}"
+
+
+def for_server(server, line):
+    """Adapts a line of the manual, which is written for mgt2."""
+    for address in ("10.1.0.2/", "10.1.0.12/"):
+        line = line.replace(address, f"{address[:-2]}{server.name[3]}/")
+    return line.replace("eth0", "lan")
 
 
 def mount_configuration(agent, *addresses, script="/bin/true", named=""):

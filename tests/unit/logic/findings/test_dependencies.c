@@ -131,11 +131,6 @@ START_TEST(addresses_are_missing_or_shared)
 	ck_assert(strstr(list.at[0].remedy, "On mgt2: systemctl start keepalived"));
 	facts.shared = (struct floating_facts){"10.1.0.12", "mgt1,mgt2"};
 	expect_finding("floating_shared", "10.1.0.12: mgt1,mgt2");
-	facts.own.no_floating = "10.1.0.1,10.1.0.2";
-	expect_finding("floating_none", "holds none of 10.1.0.1,10.1.0.2");
-	facts.own.only_floats = "10.1.0.1";
-	expect_finding("floating_only", "no fixed address in the subnet of 10.1.0.1");
-	ck_assert_int_eq(list.at[0].level, LEVEL_NOTICE);
 }
 END_TEST
 

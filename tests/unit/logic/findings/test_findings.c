@@ -537,6 +537,8 @@ START_TEST(only_ids_can_be_silenced)
 	struct err why = {""};
 
 	ck_assert_int_eq(findings_check_silence(" offline,paused  kept, ", &why), 0);
+	ck_assert_int_eq(findings_check_silence("floating_none, floating_only", &why), 0);
+	ck_assert_int_eq(findings_check_silence("floating_only, ofline", &why), -EINVAL);
 	ck_assert_int_eq(findings_check_silence("paused, ofline", &why), -EINVAL);
 	ck_assert_str_eq(why.text, "unknown finding 'ofline' (did you mean 'offline'?)");
 	ck_assert_int_eq(findings_check_silence("pasued", &why), -EINVAL);

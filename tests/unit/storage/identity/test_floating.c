@@ -52,15 +52,15 @@ END_TEST
 
 static const struct {
 	const char *conf;
-	enum floating_script script;
+	bool for_nodes;
 } scripts[] = {
-	{"script \"/usr/libexec/keepalived/collective-serves-nodes\"", FLOATING_SCRIPT_PRESENT},
-	{"vrrp_script a { script /usr/share/collective/serves-nodes\r\n}", FLOATING_SCRIPT_FORMER},
-	{"# script /usr/share/collective/serves-nodes\nscript /bin/true\nscript",
-		FLOATING_SCRIPT_OTHER},
+	{"script \"/usr/libexec/keepalived/collective-serves-nodes\"", true},
+	{"vrrp_script a { script /usr/libexec/keepalived/collective-serves-nodes\r\n}", true},
+	{"# script /usr/libexec/keepalived/collective-serves-nodes\nscript /bin/true\nscript",
+		false},
 };
 
-START_TEST(the_health_script_tells_the_recipe)
+START_TEST(the_health_script_is_recognized)
 {
 	char *folder = test_folder_new();
 	CLEANUP(freep) char *path = save(folder, "keepalived.conf", scripts[_i].conf);
@@ -68,7 +68,7 @@ START_TEST(the_health_script_tells_the_recipe)
 
 	floating_read(&found, path);
 	test_folder_remove(folder);
-	ck_assert_int_eq(found.script, scripts[_i].script);
+	ck_assert_int_eq(found.for_nodes, scripts[_i].for_nodes);
 }
 END_TEST
 
@@ -78,7 +78,7 @@ static Suite *make_suite(void)
 	TCase *tcase = tcase_create("floating");
 
 	tcase_add_loop_test(tcase, only_virtual_addresses_are_found, 0, ARRAY_SIZE(cases));
-	tcase_add_loop_test(tcase, the_health_script_tells_the_recipe, 0, ARRAY_SIZE(scripts));
+	tcase_add_loop_test(tcase, the_health_script_is_recognized, 0, ARRAY_SIZE(scripts));
 	suite_add_tcase(suite, tcase);
 	return suite;
 }
