@@ -54,19 +54,12 @@ static int add_between(struct buf *out, const char *before, const char *text, co
 	return rc == 0 ? buf_str(out, after) : rc;
 }
 
-/* The code point of a UTF-8 character of 2 or 3 bytes. */
-static unsigned code_point(const char *s, size_t len)
-{
-	const unsigned char *p = (const unsigned char *)s;
-
-	return len == 2 ? (p[0] & 0x1fu) << 6 | (p[1] & 0x3fu)
-			: (p[0] & 0x0fu) << 12 | (p[1] & 0x3fu) << 6 | (p[2] & 0x3fu);
-}
-
 static int add_escaped(struct buf *out, const char *s, size_t len)
 {
-	unsigned code = len > 1 ? code_point(s, len) : (unsigned char)*s;
+	uint32_t code = (unsigned char)*s;
 
+	if (len > 1)
+		text_next_char(s, len, &code);
 	if (code == '\n' || code == '\t' || code == '\r')
 		return buf_printf(out, "\\%c", code == '\n' ? 'n' : code == '\t' ? 't' : 'r');
 	return buf_printf(out, code > 0xff ? "\\u%04x" : "\\x%02x", code);

@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/frame/output.h"
 #include "cli/frame/verb.h"
 
@@ -87,15 +88,6 @@ static size_t unbreakable_length(const char *text)
 	return len;
 }
 
-static size_t width_of(const char *text, size_t len)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < len; i++)
-		n += (text[i] & 0xc0) != 0x80;
-	return n;
-}
-
 size_t wrap_print(FILE *out, const char *text, size_t indent, size_t columns)
 {
 	size_t column = indent, rows = 1;
@@ -103,7 +95,7 @@ size_t wrap_print(FILE *out, const char *text, size_t indent, size_t columns)
 	while (columns && text[strspn(text, " ")]) {
 		size_t gap = strspn(text, " ");
 		const char *word = text + gap;
-		size_t len = unbreakable_length(word), width = width_of(word, len);
+		size_t len = unbreakable_length(word), width = text_count_chars(word, len);
 
 		if (column && column + gap + width > columns) {
 			rows += 1 + (column - 1) / columns;

@@ -42,11 +42,7 @@ struct printer {
 
 static size_t width_of(const char *text)
 {
-	size_t n = 0;
-
-	for (; *text; text++)
-		n += (*text & 0xc0) != 0x80;
-	return n;
+	return text_count_chars(text, strlen(text));
 }
 
 static size_t lines_of(const struct printer *p, size_t width)

@@ -226,22 +226,21 @@ int account_hash(const char *password, char **ret, struct err *err)
 
 void account_to_latin1(char *password)
 {
-	unsigned char *from = (unsigned char *)password, *to = from;
+	const size_t len = strlen(password);
+	size_t kept = 0;
+	uint32_t code;
 
-	for (const unsigned char *at = from; *at; at++) {
-		if (*at > 0xc3)
+	for (size_t at = 0; at < len;) {
+		at += text_next_char(password + at, len - at, &code);
+		if (code > 0xff)
 			return;
 	}
-	for (; *from; from++) {
-		if (*from >= 0xc2 && from[1]) {
-			*to++ = (unsigned char)((from[0] & 0x03) << 6 | (from[1] & 0x3f));
-			from++;
-		} else {
-			*to++ = *from;
-		}
+	for (size_t at = 0; at < len;) {
+		at += text_next_char(password + at, len - at, &code);
+		password[kept++] = (char)code;
 	}
 	/* No part of the password stays behind its new end. */
-	memset(to, 0, (size_t)(from - to));
+	memset(password + kept, 0, len - kept);
 }
 
 bool account_uuid_valid(const char *text)

@@ -51,11 +51,9 @@ struct roles {
 /* Returns the code of the character at *s, and moves *s past it. Paths and patterns are valid UTF-8. */
 static uint32_t next_char(const char **s)
 {
-	uint32_t code = (unsigned char)*(*s)++;
+	uint32_t code;
 
-	/* the bytes in their order sort as the characters do */
-	while ((**s & 0xc0) == 0x80)
-		code = code << 8 | (unsigned char)*(*s)++;
+	*s += text_next_char(*s, strnlen(*s, 3) + 1, &code);
 	return code;
 }
 

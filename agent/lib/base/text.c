@@ -86,6 +86,27 @@ size_t text_char_len(const char *s, size_t left)
 	return len;
 }
 
+size_t text_next_char(const char *s, size_t len, uint32_t *ret_code)
+{
+	const size_t n = len ? text_char_len(s, len) : 0;
+	uint32_t code = n ? (unsigned char)*s & (n == 1 ? 0x7fU : 0x7fU >> n) : TEXT_NOT_UTF8;
+
+	for (size_t i = 1; i < n; i++)
+		code = code << 6 | ((unsigned char)s[i] & 0x3f);
+	if (ret_code)
+		*ret_code = code;
+	return len && !n ? 1 : n;
+}
+
+size_t text_count_chars(const char *s, size_t len)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < len; n++)
+		i += text_next_char(s + i, len - i, NULL);
+	return n;
+}
+
 size_t text_put_char(char dst[4], uint32_t code)
 {
 	static const unsigned char first[] = {0, 0xc0, 0xe0, 0xf0};

@@ -45,6 +45,11 @@ char *text_take_word(char **rest, const char *blanks);
  * remain. 0: no valid character (RFC 3629: shortest form only, no surrogates, nothing above
  * U+10FFFF). */
 size_t text_char_len(const char *s, size_t left);
+/* Decodes the first character, and returns its length in bytes; 0 if len is 0. A byte that is not UTF-8 counts as one
+ * character, whose code is TEXT_NOT_UTF8. ret_code may be NULL. */
+#define TEXT_NOT_UTF8 UINT32_MAX
+size_t text_next_char(const char *s, size_t len, uint32_t *ret_code);
+size_t text_count_chars(const char *s, size_t len);
 /* Writes the character with that code, which must be valid, as UTF-8. Returns its length. */
 size_t text_put_char(char dst[4], uint32_t code);
 /* Removes an incomplete character from the end of a text that was cut. */

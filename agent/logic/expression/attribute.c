@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "expression/expression_text.h"
 
 #define CUSTOM	   "custom."
 #define NODESECRET "custom.nodesecret."
@@ -262,9 +261,9 @@ int attribute_check_text(const char *value, size_t len, struct err *err)
 			ATTRIBUTE_VALUE_MAX);
 	for (size_t i = 0; i < len;) {
 		uint32_t c;
-		size_t n = expr_text_next(value + i, len - i, &c);
+		size_t n = text_next_char(value + i, len - i, &c);
 
-		if (c == UINT32_MAX)
+		if (c == TEXT_NOT_UTF8)
 			return err_set(
 				err, -EINVAL, "the value is not UTF-8 text (at byte %zu)", i + 1);
 		if ((c < ' ' && c != '\t' && c != '\n') || (c >= 0x7f && c < 0xa0))

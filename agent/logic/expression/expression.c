@@ -81,7 +81,7 @@ static int take_conversion(struct outline *o, struct piece *ret)
 	const char *p = o->at + 1;
 
 	ret->conversion = p;
-	ret->conversion_len = expr_text_next(p, (size_t)(o->end - p), NULL);
+	ret->conversion_len = text_next_char(p, (size_t)(o->end - p), NULL);
 	p += ret->conversion_len;
 	if (p >= o->end)
 		return expression_wrong(
@@ -180,7 +180,7 @@ static size_t fixed_chars(const char *format, size_t len)
 	size_t open = 0;
 	size_t n = 0;
 
-	for (size_t i = 0; i < len; i += expr_text_next(format + i, len - i, NULL)) {
+	for (size_t i = 0; i < len; i += text_next_char(format + i, len - i, NULL)) {
 		if (format[i] == '{')
 			open++;
 		else if (format[i] == '}')
@@ -359,7 +359,7 @@ static int expression_put_field(
 	if (rc == 0)
 		rc = expression_put_text(
 			eval, piece->format, piece->format_len, nesting + 1, &format);
-	if (rc == 0 && expr_text_count(buf_cstr(&format), format.len) > EXPR_FORMAT_MAX)
+	if (rc == 0 && text_count_chars(buf_cstr(&format), format.len) > EXPR_FORMAT_MAX)
 		rc = format_too_long(buf_cstr(&format), format.len, eval->err);
 	if (rc == 0)
 		rc = expr_eval_charge(eval, FIELD_WORK);

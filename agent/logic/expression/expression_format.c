@@ -55,7 +55,7 @@ static bool format_take(const char **p, const char *end, const char *any_of, cha
 
 static void parse_fill(const char **p, const char *end, struct format *f)
 {
-	size_t n = expr_text_next(*p, (size_t)(end - *p), NULL);
+	size_t n = text_next_char(*p, (size_t)(end - *p), NULL);
 
 	if (n && n < (size_t)(end - *p) && is_align((*p)[n])) {
 		memcpy(f->fill, *p, n);
@@ -311,7 +311,7 @@ int expr_format_text(const char *text, size_t text_len, const char *format, size
 	if (f.sign || f.alternate || f.no_minus_zero || f.group || f.align == '=')
 		return err_set(err, -EINVAL, "a numeric format cannot be used with a string");
 	while (parts.len < text_len && !(f.has_precision && parts.chars == f.precision)) {
-		parts.len += expr_text_next(text + parts.len, text_len - parts.len, NULL);
+		parts.len += text_next_char(text + parts.len, text_len - parts.len, NULL);
 		parts.chars++;
 	}
 	return put_parts(&f, &parts, out);

@@ -13,29 +13,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-#define NOT_UTF8 UINT32_MAX
-
-size_t expr_text_next(const char *s, size_t len, uint32_t *ret)
-{
-	size_t n = len ? text_char_len(s, len) : 0;
-	uint32_t code = n ? (unsigned char)*s & (n == 1 ? 0x7fU : 0x7fU >> n) : NOT_UTF8;
-
-	for (size_t i = 1; i < n; i++)
-		code = code << 6 | ((unsigned char)s[i] & 0x3f);
-	if (ret)
-		*ret = code;
-	return len && !n ? 1 : n;
-}
-
-size_t expr_text_count(const char *s, size_t len)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < len; n++)
-		i += expr_text_next(s + i, len - i, NULL);
-	return n;
-}
-
 int expr_text_put(struct buf *out, uint32_t code)
 {
 	char s[4];
@@ -171,7 +148,7 @@ int expr_text_case(const char *s, size_t len, bool upper, struct buf *out)
 		uint32_t code;
 		char c = s[i];
 
-		n = expr_text_next(s + i, len - i, &code);
+		n = text_next_char(s + i, len - i, &code);
 		if (code >= 0x80) {
 			rc = put_case(s + i, n, code, upper, out);
 			continue;
@@ -191,7 +168,7 @@ static int text_spread(
 	int rc = buf_add(out, with, with_len);
 
 	for (size_t i = 0, n; i < len && rc == 0; i += n) {
-		n = expr_text_next(s + i, len - i, NULL);
+		n = text_next_char(s + i, len - i, NULL);
 		rc = buf_add(out, s + i, n);
 		if (rc == 0)
 			rc = buf_add(out, with, with_len);
@@ -229,7 +206,7 @@ static int64_t slice_bound(
 
 int expr_text_slice(const char *s, size_t len, const struct expr_slice *slice, struct buf *out)
 {
-	int64_t count = (int64_t)expr_text_count(s, len);
+	int64_t count = (int64_t)text_count_chars(s, len);
 	bool back = slice->step < 0;
 	int64_t least = back ? -1 : 0;
 	int64_t most = back ? count - 1 : count;
@@ -245,7 +222,7 @@ int expr_text_slice(const char *s, size_t len, const struct expr_slice *slice, s
 	at = xmalloc(((size_t)count + 1) * sizeof(*at)); /* where each character begins */
 	at[0] = 0;
 	for (int64_t i = 0; i < count; i++)
-		at[i + 1] = at[i] + (uint32_t)expr_text_next(s + at[i], len - at[i], NULL);
+		at[i + 1] = at[i] + (uint32_t)text_next_char(s + at[i], len - at[i], NULL);
 	if (step == 1 && from < to)
 		rc = buf_add(out, s + at[from], at[to] - at[from]);
 	for (int64_t i = from; step != 1 && rc == 0 && (back ? i > to : i < to); i += step)
@@ -256,7 +233,7 @@ int expr_text_slice(const char *s, size_t len, const struct expr_slice *slice, s
 
 int expr_text_index(const char *s, size_t len, int64_t i, struct buf *out)
 {
-	int64_t count = (int64_t)expr_text_count(s, len);
+	int64_t count = (int64_t)text_count_chars(s, len);
 	struct expr_slice one = {.has_from = true, .step = 1};
 
 	if (i < -count || i >= count)

@@ -11,10 +11,6 @@
 #include "base/buf.h"
 #include "expression/expression_int.h"
 
-/* The length of the first character in bytes; 0 if len is 0. *ret (may be NULL) is its code point, UINT32_MAX for a byte
- * that is not UTF-8. */
-size_t expr_text_next(const char *s, size_t len, uint32_t *ret);
-size_t expr_text_count(const char *s, size_t len);
 /* Appends a character. -EINVAL: the code is 0, a surrogate, or beyond Unicode; -EMSGSIZE. */
 int expr_text_put(struct buf *out, uint32_t code) MUST_CHECK;
 
