@@ -7,6 +7,8 @@
 
 #include "base/text.h"
 
+#define RUN "; run: "
+
 int err_set(struct err *err, int rc, const char *fmt, ...)
 {
 	va_list ap;
@@ -17,6 +19,7 @@ int err_set(struct err *err, int rc, const char *fmt, ...)
 	vsnprintf(err->text, sizeof(err->text), fmt, ap);
 	va_end(ap);
 	text_drop_partial_char(err->text);
+	err->cause_len = 0;
 	return rc;
 }
 
@@ -31,6 +34,10 @@ static void PRINTF_LIKE(3, 0)
 	snprintf(after, sizeof(after), "%.*s", (int)sizeof(after) - 1, what);
 	text_drop_partial_char(before);
 	text_drop_partial_char(after);
+	if (what == err->text && err->cause_len && text_eq(after, what))
+		err->cause_len += (unsigned)(strlen(before) + strlen(": "));
+	else
+		err->cause_len = 0;
 	snprintf(err->text, sizeof(err->text), "%s: %s", before, after);
 }
 
@@ -58,8 +65,30 @@ int err_errno(struct err *err, int rc, const char *fmt, ...)
 	return rc;
 }
 
+int err_add_command(struct err *err, int rc, const char *fmt, ...)
+{
+	char command[ERR_TEXT_MAX];
+	struct err cause;
+	va_list ap;
+
+	if (!err)
+		return rc;
+	cause = *err;
+	va_start(ap, fmt);
+	vsnprintf(command, sizeof(command), fmt, ap);
+	va_end(ap);
+	err_set(err, rc, "%s" RUN "%s", cause.text, command);
+	if (strlen(cause.text) + strlen(RUN) + strlen(command) < sizeof(err->text))
+		err->cause_len = (unsigned)strlen(cause.text);
+	return rc;
+}
+
+const char *err_command(const struct err *err)
+{
+	return err->cause_len ? err->text + err->cause_len + strlen(RUN) : NULL;
+}
+
 void err_clear(struct err *err)
 {
-	if (err)
-		err->text[0] = '\0';
+	err_set(err, 0, "%s", "");
 }

@@ -21,6 +21,8 @@
 
 struct err {
 	char text[ERR_TEXT_MAX];
+	/* If err_add_command() has ended the text, the length of what is before the command's separator; otherwise 0. */
+	unsigned cause_len;
 };
 
 /* Sets the text. Returns rc, so that `return err_set(err, -EINVAL, "…")` works. */
@@ -31,6 +33,11 @@ int err_wrap(struct err *err, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
 /* Sets "context: strerror(-rc)". Returns rc. */
 int err_errno(struct err *err, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
+
+/* Ends the text with a command that fixes the error, for callers that show the two apart. Returns rc. */
+int err_add_command(struct err *err, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* Returns that command; NULL: there is none, or it was cut. err_wrap() keeps it. */
+const char *err_command(const struct err *err);
 
 /* Empties the text. */
 void err_clear(struct err *err);

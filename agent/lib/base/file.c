@@ -239,11 +239,11 @@ int file_check_secret(const char *path, struct err *err)
 
 	if (stat(path, &st) < 0)
 		return err_errno(err, -errno, "cannot access %s", path);
-	if (st.st_mode & 077)
-		return err_set(err, -EACCES,
-			"%s can be read or written by others (mode %04o); run: chmod 600 %s", path,
-			(unsigned)(st.st_mode & 07777), path);
-	return 0;
+	if (!(st.st_mode & 077))
+		return 0;
+	err_set(err, 0, "%s can be read or written by others (mode %04o)", path,
+		(unsigned)(st.st_mode & 07777));
+	return err_add_command(err, -EACCES, "chmod 600 %s", path);
 }
 
 static int dated_compare(const void *a, const void *b, void *latest)

@@ -25,5 +25,7 @@ void findings_add_clock(struct findings *list, const char *member, const char *o
 	const char *consequence);
 /* Replaces the remedy of the row, where the facts rule out the cause that it is for. */
 void finding_set_remedy(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Makes it the remedy to run this command on the member. */
+void finding_set_command(struct finding *finding, const char *command);
 
 #endif

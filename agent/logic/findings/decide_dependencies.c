@@ -198,30 +198,20 @@ void decide_disk_hangs(const struct facts *f, enum finding_id id, struct finding
 		findings_add_own(f, id, list, "");
 }
 
-/* The command at the end of an error becomes the remedy. That is only for errors whose text no other user can choose. */
-static void finding_take_command(struct finding *finding)
-{
-	static const char separator[] = "; run: ";
-	char *end = strstr(finding->text, separator);
-
-	if (!end)
-		return;
-	free(finding->command);
-	finding->command = xstrdup(end + strlen(separator));
-	finding_set_remedy(finding, "On %s: %s", finding->member, finding->command);
-	*end = '\0';
-}
-
 void decide_files(const struct facts *f, enum finding_id id, struct findings *list)
 {
+	const struct err *error = f->depends.file_error;
+	CLEANUP(freep) char *cause = NULL;
 	struct finding *finding;
 
-	if (!f->depends.file_error)
+	if (!error)
 		return;
-	finding = findings_add(list, id, f->name, 0, f->depends.file_error);
-	if (f->depends.file_remedy)
+	cause = xstrndup(error->text, error->cause_len ? error->cause_len : strlen(error->text));
+	finding = findings_add(list, id, f->name, 0, cause);
+	if (err_command(error))
+		finding_set_command(finding, err_command(error));
+	else if (f->depends.file_remedy)
 		finding_set_remedy(finding, "On %s, %s", f->name, f->depends.file_remedy);
-	finding_take_command(finding);
 }
 
 void decide_next_start(const struct facts *f, enum finding_id id, struct findings *list)

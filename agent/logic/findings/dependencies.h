@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/err.h"
 #include "base/usec.h"
 
 /* A port of another active member to which new connections fail. */
@@ -88,9 +89,9 @@ struct dependencies {
 	const char *snapshot_error;
 
 	struct disk_facts disks[DISKS];
-	usec_t disk_wait;	 /* for how long the present poll of the disks has been running */
-	const char *file_error;	 /* of a file that the next start needs */
-	const char *file_remedy; /* NULL: that of the row */
+	usec_t disk_wait; /* for how long the present poll of the disks has been running */
+	const struct err *file_error;		/* of a file that the next start needs */
+	const char *file_remedy;		/* NULL: that of the row */
 	const char *start_error, *start_remedy; /* a cause outside of the agent's files */
 	const char *units_disabled, *units_masked;
 	const char *restored; /* identity_find_restored() */

@@ -199,6 +199,13 @@ void finding_set_remedy(struct finding *finding, const char *fmt, ...)
 	va_end(ap);
 }
 
+void finding_set_command(struct finding *finding, const char *command)
+{
+	free(finding->command);
+	finding->command = line_copy(command);
+	finding_set_remedy(finding, "On %s: %s", finding->member, finding->command);
+}
+
 struct finding *findings_add_copy(struct findings *list, const char *id, enum finding_level level,
 	const char *member, const char *text, const char *remedy, const char *command)
 {

@@ -371,7 +371,7 @@ void local_files_facts(const struct local_files *f, struct dependencies *ret)
 	else if (f->start_error_lasts && *f->start.other.text)
 		ret->start_error = f->start.other.text;
 	else if (f->start_error_lasts)
-		ret->file_error = f->start.files.text;
+		ret->file_error = &f->start.files;
 	if (*f->start.unsafe.text)
 		ret->unsafe_path = f->start.unsafe.text;
 	ret->file_remedy = f->start.remedy;

@@ -161,8 +161,9 @@ static void check_etcd_data(const char *folder, struct next_start_errors *e)
 			(f->fts_statp->st_uid != owner.st_uid || ~f->fts_statp->st_mode & 0600)) {
 			CLEANUP(freep) char *command = folder_repair_command(folder, f->fts_statp);
 
-			err_set(&e->files, 0, "etcd's user can't write %.*s; run: %s",
-				harmless_length(f, *roots), f->fts_path, command);
+			err_set(&e->files, 0, "etcd's user can't write %.*s",
+				harmless_length(f, *roots), f->fts_path);
+			err_add_command(&e->files, 0, "%s", command);
 		}
 	}
 	if (tree && !(database && log) && !*e->files.text) {
@@ -237,7 +238,11 @@ static int rehearse(struct next_start *s, struct startup *start, struct next_sta
 	}
 	if (start->subject == STARTUP_FILE)
 		e->remedy = "repair that file, or its path in collective.conf";
-	return err_set(start->subject == STARTUP_CONF ? &e->conf : &e->files, rc, "%s", err.text);
+	if (start->subject == STARTUP_CONF)
+		e->conf = err;
+	else
+		e->files = err;
+	return rc;
 }
 
 void next_start_check(struct next_start *s, struct next_start_errors *e)

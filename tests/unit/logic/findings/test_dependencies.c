@@ -175,16 +175,27 @@ END_TEST
 
 START_TEST(a_command_for_a_file_goes_before_the_general_remedy)
 {
-	d->file_error = "/e/invitations can be read by others; run: chmod 600 /e/invitations";
+	static struct err error = {"/e/invitations can be read by others"};
+
+	err_add_command(&error, 0, "chmod 600 /e/invitations");
+	d->file_error = &error;
 	d->file_remedy = "repair that file";
 	expect_finding("files", "/e/invitations can be read by others");
 	ck_assert_str_eq(list.at[0].remedy, "On mgt1: chmod 600 /e/invitations");
+	ck_assert_ptr_null(strstr(list.at[0].text, "chmod"));
+	err_set(&error, 0, "cannot read /e/a; run: reboot");
+	d->file_error = &error;
+	d->file_remedy = "repair that file";
+	expect_finding("files", "cannot read /e/a; run: reboot");
+	ck_assert_str_eq(list.at[0].remedy, "On mgt1, repair that file");
 }
 END_TEST
 
 START_TEST(keys_and_configuration)
 {
-	d->file_error = "cfg/collective is missing";
+	static const struct err missing = {"cfg/collective is missing"};
+
+	d->file_error = &missing;
 	expect_finding("files", "after a restart: cfg/collective is missing");
 	d->key_missing = true;
 	d->prefix = "/site/";
