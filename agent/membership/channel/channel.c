@@ -33,11 +33,10 @@
 /* A part of CHANNEL_TIMEOUT, so that the text says what has taken so long. */
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define FORWARDERS_MAX	16
-/* The end of a refusal, with the collective's id. Its epoch follows. */
-#define DELETED "it was deleted from the collective %s, epoch "
-/* The ends of the refusals of a member without a current registry. */
-#define NOT_LISTED "it was deleted, or has only just joined"
-#define NO_LIST	   "has not loaded the member list yet"
+/* The end of a refusal, with the collective's id. Its epoch follows. These words are protocol and must not change: an END has
+ * no room for a code that release 0.8.0 would not show to people, or take for a part of the epoch. */
+#define DELETED_FROM "it was deleted from the collective "
+#define DELETED	     DELETED_FROM "%s, epoch "
 /* Members with quorum try an offline member several times within this time. */
 #define UNKNOWN_MEMBER_KEPT (120 * USEC_PER_SEC)
 
@@ -191,7 +190,10 @@ static void peer_on_closed(int rc, const char *why, void *arg)
 		peer_shown(peer), why);
 	if (!peer->greeted || rc == -ETIMEDOUT)
 		peer_set_failed(peer, true);
-	if (peer->probed)
+	/* A member sends its hello first to everybody whose key it knows. */
+	if (peer->probed && rc == -ECONNABORTED && !strstr(why, DELETED_FROM))
+		TAKE(peer->probed)(-ENOKEY, why, NULL, peer->arg);
+	else if (peer->probed)
 		TAKE(peer->probed)(rc ? rc : -ECONNRESET, why, NULL, peer->arg);
 	if (rc != -ECONNRESET && !peer->probe && *peer_shown(peer)) {
 		err_set(&channel->error, rc, "%s %s: %s", peer->accepted ? "from" : "to",
@@ -614,16 +616,18 @@ void channel_accept(struct channel *channel, struct stream *stream)
 		channel_note_unknown_member(channel, stream);
 		if (channel->config.ops.has_registry(channel->config.arg))
 			err_set(&why, 0,
-				"%s does not recognize this server as a member: " NOT_LISTED,
+				"%s does not recognize this server as a member: it was deleted, or "
+				"has "
+				"only just joined",
 				channel->name);
 		else
-			err_set(&why, 0, "%s " NO_LIST, channel->name);
+			err_set(&why, 0, "%s has not loaded the member list yet", channel->name);
 	}
 	link_refuse(peer->connection, -EACCES, why.text);
 }
 
 /* A server that is in another collective now has kept its key, and so has one that goes on with an etcd that was given up.
- * Neither knows the present members. Channel 1 carries a refusal only as text, so it is parsed here, once. */
+ * Neither knows the present members. */
 bool channel_says_deleted(const struct channel *channel, int rc, const char *why)
 {
 	CLEANUP(freep) char *words = xasprintf(DELETED, channel->collective);
@@ -632,11 +636,6 @@ bool channel_says_deleted(const struct channel *channel, int rc, const char *why
 
 	return found && num_u64(found + strlen(words), &epoch) == 0 &&
 	       epoch >= channel->config.epoch;
-}
-
-bool channel_says_unknown(int rc, const char *why)
-{
-	return rc == -ECONNABORTED && (strstr(why, NOT_LISTED) || strstr(why, NO_LIST));
 }
 
 void channel_members_changed(struct channel *channel)

@@ -84,8 +84,6 @@ void channel_accept(struct channel *channel, struct stream *stream);
 void channel_members_changed(struct channel *channel);
 /* rc and why: of a stream that has ended. True: the other member is certain that this one was deleted. */
 bool channel_says_deleted(const struct channel *channel, int rc, const char *why);
-/* True: the other side has refused this member because it has no current registry, and its last one lacks this member. */
-bool channel_says_unknown(int rc, const char *why);
 /* Returns the address of a server that has lately connected with a certificate of the collective, while this member had no
  * current registry, and that its last one lacks. NULL: there is none. A deleted member has such a certificate, too, so
  * only an administrator may decide to trust it. */
@@ -125,7 +123,7 @@ int channel_dial(struct link_stream **ret, struct channel *channel, const char *
 
 /* Tests a new connection to the member, and closes it again. done is called once, from the loop, unless the channel is freed or
  * the probe cancelled before. hello: the other side's, with "time" (microseconds since 1970) and what channel_announce() has
- * added there; NULL after an error. */
+ * added there; NULL after an error. -ENOKEY: the other member has no current registry, and its last one lacks this member. */
 typedef void channel_probe_fn(int rc, const char *why, const json *hello, void *arg);
 int channel_probe(struct channel *channel, const char *member, channel_probe_fn *done, void *arg,
 	struct err *err) MUST_CHECK;

@@ -211,12 +211,13 @@ static void neighbours_compare_clock(usec_t *known, usec_t asked, const json *he
 		*known = ahead;
 }
 
-static void neighbours_on_absent_probed(int rc, const char *why, const json *hello, void *arg)
+static void neighbours_on_absent_probed(
+	int rc, const char *why UNUSED, const json *hello, void *arg)
 {
 	struct neighbours *n = arg;
 
 	free(TAKE(n->absent.join_at));
-	if (channel_says_unknown(rc, why) && member_quorum(n->parts->member) && n->rt->address)
+	if (rc == -ENOKEY && member_quorum(n->parts->member) && n->rt->address)
 		n->absent.join_at = reach_join_argument(n->rt->address, n->rt->conf->member.port);
 	n->absent.answers = rc == 0 || n->absent.join_at;
 	neighbours_compare_clock(&n->absent.ahead, n->absent.asked, hello);

@@ -191,6 +191,40 @@ START_TEST(a_stranger_hears_whether_he_may_have_been_deleted)
 }
 END_TEST
 
+static int probe_rc;
+
+static void on_probed(int rc, const char *why UNUSED, const json *hello UNUSED, void *arg UNUSED)
+{
+	probe_rc = rc;
+}
+
+static bool probe_has_failed(void)
+{
+	return probe_rc < 0;
+}
+
+START_TEST(a_probe_hears_by_a_code_that_this_member_is_unknown)
+{
+	no_registry = _i;
+	probe_rc = 0;
+	*members[MGT1].record.name = '\0';
+	ck_assert_int_eq(channel_probe(members[MGT1].channel, "mgt2", on_probed, NULL, NULL), 0);
+	run_until(probe_has_failed);
+	ck_assert_int_eq(probe_rc, -ENOKEY);
+}
+END_TEST
+
+START_TEST(the_words_for_a_deletion_are_those_of_release_0_8_0)
+{
+	const struct channel *channel = members[MGT1].channel;
+
+	ck_assert(channel_says_deleted(
+		channel, -ECONNABORTED, "mgt2: it was deleted from the collective c, epoch 7"));
+	ck_assert(!channel_says_deleted(
+		channel, -ECONNABORTED, "mgt2: it was deleted from the collective d, epoch 7"));
+}
+END_TEST
+
 /* ---- the registry changes ---- */
 
 static void members_changed(void)
@@ -502,6 +536,8 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, another_name_or_collective, 0, 2);
 	tcase_add_loop_test(t, an_address_is_dialled_if_its_certificate_is_trusted, 0, 2);
 	tcase_add_loop_test(t, a_stranger_hears_whether_he_may_have_been_deleted, 0, 2);
+	tcase_add_loop_test(t, a_probe_hears_by_a_code_that_this_member_is_unknown, 0, 2);
+	tcase_add_test(t, the_words_for_a_deletion_are_those_of_release_0_8_0);
 	tcase_add_test(t, a_deleted_member_is_cut_off_at_once);
 	tcase_add_loop_test(t, a_replaced_key_ends_the_connection_and_the_new_one_is_taken, 0, 2);
 	tcase_add_test(t, other_changes_disturb_nobody);
