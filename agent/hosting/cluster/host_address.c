@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "identity/identity.h"
@@ -157,16 +158,14 @@ void host_address_add_url(char **urls, size_t *n, const char *url)
 static void endpoint_add_voter(char **urls, size_t *n, const struct etcd_record_member *m)
 {
 	CLEANUP(freep) char *peer = local_etcd_url_address(m->peer);
-	CLEANUP(freep) char *host = NULL;
 	CLEANUP(freep) char *moved = NULL;
-	const char *rest = text_after(m->client, "https://");
-	int port = 0;
+	struct url client;
 
-	if (!peer || !rest || text_host_port(rest, &host, &port) < 0)
+	if (!peer || url_parse(&client, m->client) < 0 || !client.tls)
 		return;
-	moved = local_etcd_url(peer, port);
+	moved = local_etcd_url(peer, client.port);
 	/* right after the first join the list may still have the private address */
-	if (!conf_host_is_loopback(host) || conf_host_is_loopback(peer))
+	if (!conf_host_is_loopback(client.host) || conf_host_is_loopback(peer))
 		host_address_add_url(urls, n, m->client);
 	host_address_add_url(urls, n, moved);
 }

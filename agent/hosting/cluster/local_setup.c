@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "cluster/local.h"
 #include "conf/conf.h"
 #include "trust/bundle.h"
@@ -23,23 +24,19 @@ char *local_etcd_url(const char *address, int port)
 
 char *local_etcd_url_address(const char *url)
 {
-	const char *rest = text_after(url, "https://");
-	char *host = NULL;
-	int port;
+	struct url parsed;
 
-	return rest && text_host_port(rest, &host, &port) == 0 ? host : NULL;
+	return url_parse(&parsed, url) == 0 && parsed.tls ? xstrdup(parsed.host) : NULL;
 }
 
 char *local_etcd_listening_url(const char *peer, const char *client)
 {
 	CLEANUP(freep) char *address = local_etcd_url_address(client);
-	CLEANUP(freep) char *listed = NULL;
-	const char *rest = text_after(peer, "https://");
-	int port = 0;
+	struct url listed;
 
-	if (!address || !rest || text_host_port(rest, &listed, &port) < 0)
+	if (!address || url_parse(&listed, peer) < 0 || !listed.tls)
 		return xstrdup(peer);
-	return local_etcd_url(address, port);
+	return local_etcd_url(address, listed.port);
 }
 
 bool local_etcd_is_misplaced(const char *peer, const char *client)

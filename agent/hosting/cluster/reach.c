@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "peers/peers.h"
 #include "io/loop.h"
 #include "io/net.h"
@@ -22,7 +23,8 @@ struct cluster_reach {
 	struct etcd_members_record members; /* those that are being tested */
 	char address[ETCD_RECORD_URL_MAX];
 	int port;
-	size_t next; /* index of the voter that is being tested */
+	size_t next;	  /* index of the voter that is being tested */
+	struct url voter; /* its URL for peers */
 	bool running;
 	usec_t due;
 	struct net_connect *connect;
@@ -47,14 +49,10 @@ static void reach_fail(struct cluster_reach *r, const char *from, const char *to
 	const char *why)
 {
 	const bool here = text_eq(to, r->config.name);
-	CLEANUP(freep) char *voter = NULL;
 	struct err text;
-	int voters_port;
 
-	(void)!text_host_port(
-		text_after(r->members.at[r->next].peer, "https://"), &voter, &voters_port);
-	reach_report(r->config.conf, from, here ? voter : r->address, to, here, port, rc, why,
-		sizeof(((struct etcd_host_record *)NULL)->unable), &text);
+	reach_report(r->config.conf, from, here ? r->voter.host : r->address, to, here, port, rc,
+		why, sizeof(((struct etcd_host_record *)NULL)->unable), &text);
 	reach_finish(r, text.text);
 }
 
@@ -70,8 +68,6 @@ static void reach_on_connected(int fd, const char *why, void *arg)
 {
 	struct cluster_reach *r = arg;
 	const struct etcd_record_member *m = &r->members.at[r->next];
-	CLEANUP(freep) char *host = NULL;
-	int port = 0;
 
 	net_connect_free(TAKE(r->connect));
 	if (fd >= 0)
@@ -81,19 +77,13 @@ static void reach_on_connected(int fd, const char *why, void *arg)
 		reach_skip(r);
 		return;
 	}
-	(void)!text_host_port(text_after(m->peer, "https://"), &host, &port);
-	reach_fail(r, r->config.name, m->host, port, fd, why);
+	reach_fail(r, r->config.name, m->host, r->voter.port, fd, why);
 }
 
 static void reach_connect(struct cluster_reach *r)
 {
-	const char *rest = text_after(r->members.at[r->next].peer, "https://");
-	CLEANUP(freep) char *host = NULL;
-	int port;
-
-	if (text_host_port(rest, &host, &port) < 0 ||
-		net_connect_new(&r->connect, r->config.loop, host, port, TEST_TIMEOUT,
-			reach_on_connected, r, NULL) < 0)
+	if (net_connect_new(&r->connect, r->config.loop, r->voter.host, r->voter.port, TEST_TIMEOUT,
+		    reach_on_connected, r, NULL) < 0)
 		reach_skip(r);
 }
 
@@ -118,7 +108,7 @@ static void reach_test_next(struct cluster_reach *r)
 	for (; r->next < r->members.n; r->next++) {
 		const struct etcd_record_member *m = &r->members.at[r->next];
 
-		if (m->learner || !*m->host || !text_after(m->peer, "https://"))
+		if (m->learner || !*m->host || url_parse(&r->voter, m->peer) < 0 || !r->voter.tls)
 			continue;
 		r->call = peers_ask_reach(
 			r->config.peers, m->host, r->address, r->port, reach_on_asked, r);

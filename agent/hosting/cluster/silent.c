@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "io/loop.h"
 #include "io/net.h"
 #include "noderange/natsort.h"
@@ -138,20 +139,18 @@ static void silent_on_connected(int fd, const char *why UNUSED, void *arg)
 static void silent_try(struct cluster_silent *s, const struct etcd_record_member *m)
 {
 	struct silent_voter *voter = &s->voters[s->n];
-	const char *rest = text_after(m->peer, "https://");
-	CLEANUP(freep) char *host = NULL;
-	int port;
+	struct url url;
 
-	if (m->learner || !rest || text_host_port(rest, &host, &port) < 0)
+	if (m->learner || url_parse(&url, m->peer) < 0 || !url.tls)
 		return;
 	*voter = (struct silent_voter){.silent = s};
 	/* a server that was deleted a moment ago has a vote until it is removed here, too */
-	snprintf(voter->host, sizeof(voter->host), "%s", *m->host ? m->host : host);
-	snprintf(voter->address, sizeof(voter->address), "%s", host);
+	snprintf(voter->host, sizeof(voter->host), "%s", *m->host ? m->host : url.host);
+	snprintf(voter->address, sizeof(voter->address), "%s", url.host);
 	s->n++;
 	/* its etcd runs at the new one */
 	voter->answers = s->moved && text_eq(m->host, s->config.name);
-	if (!voter->answers && net_connect_new(&voter->connect, s->config.loop, host, port,
+	if (!voter->answers && net_connect_new(&voter->connect, s->config.loop, url.host, url.port,
 				       SILENT_TIMEOUT, silent_on_connected, voter, NULL) == 0)
 		s->running++;
 }

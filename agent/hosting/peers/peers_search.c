@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "channel/channel.h"
 #include "core/prng.h"
 #include "identity/identity.h"
@@ -149,13 +150,10 @@ static int peers_port_at(const struct peers *peers, const char *host)
 /* "https://10.0.0.1:13002" is on a host that probably has a member, too. */
 static void peers_dial_endpoint(struct peers *peers, const char *url)
 {
-	const char *rest = text_after(url, "https://");
-	CLEANUP(freep) char *host_port = rest ? xstrndup(rest, strcspn(rest, "/")) : NULL;
-	CLEANUP(freep) char *host = NULL;
-	int port;
+	struct url at;
 
-	if (host_port && text_host_port(host_port, &host, &port) == 0)
-		peers_ask_bundle_at(peers, host, peers_port_at(peers, host));
+	if (url_parse(&at, url) == 0 && at.tls)
+		peers_ask_bundle_at(peers, at.host, peers_port_at(peers, at.host));
 }
 
 /* False: the bundle lists no addresses. */

@@ -15,5 +15,6 @@ agent_libagent_a_SOURCES += \
 	%D%/owner.c %D%/owner.h \
 	%D%/text.c %D%/text.h \
 	%D%/textfile.c %D%/textfile.h \
+	%D%/url.c %D%/url.h \
 	%D%/usec.h \
 	%D%/writes.c %D%/writes.h

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "conf/conf.h"
 
 #define LETTERS_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -52,17 +53,10 @@ static bool is_host_name(const char *s)
 	return true;
 }
 
-/* The rest of a URL after "http://" or "https://"; NULL: it begins with neither. */
-static const char *after_scheme(const char *url)
-{
-	const char *rest = text_after(url, "http://");
-
-	return rest ? rest : text_after(url, "https://");
-}
-
+/* This is stricter than url_parse(), and says what is wrong. */
 int check_url(const char *value, struct err *why)
 {
-	const char *rest = after_scheme(value);
+	const char *rest = url_after_scheme(value);
 	CLEANUP(freep) char *host = NULL;
 	struct in6_addr addr;
 	int port = 0;
@@ -108,13 +102,9 @@ bool conf_host_is_loopback(const char *host)
 
 bool conf_url_is_loopback(const char *url)
 {
-	const char *rest = after_scheme(url);
-	CLEANUP(freep) char *authority = rest ? xstrndup(rest, strcspn(rest, "/?#")) : NULL;
-	CLEANUP(freep) char *host = NULL;
-	int port;
+	struct url parsed;
 
-	return authority && text_host_port(authority, &host, &port) == 0 &&
-	       conf_host_is_loopback(host);
+	return url_parse(&parsed, url) == 0 && conf_host_is_loopback(parsed.host);
 }
 
 int check_prefix(const char *value, struct err *why)

@@ -28,6 +28,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "base/usec.h"
 #include "io/http_error.h"
 #include "io/http_hosts.h"
@@ -51,17 +52,11 @@ struct http {
 	bool freed;
 };
 
-struct http_url {
-	char *endpoint; /* "https://host:port", as the URL has it */
-	char *host;
-	int port;
-};
-
 struct http_request {
 	struct http *http;
 	struct list link;  /* http->requests */
 	struct list ready; /* http->ready or http->turn */
-	struct http_url url;
+	char *endpoint;	   /* "https://host:port", as the URL has it */
 	usec_t begun_at, timeout, connect_timeout;
 
 	/* used until libcurl has the request */
@@ -101,29 +96,6 @@ struct http_request {
 
 /* Not a folder, so libcurl finds no certificates in it. */
 #define NO_FOLDER "/dev/null"
-
-/* -EINVAL: not an http:// or https:// URL, or one with a user in it. */
-static int MUST_CHECK http_url_read(struct http_url *ret, const char *url, struct err *err)
-{
-	const char *rest = text_after(url, "http://");
-	CLEANUP(freep) char *address = NULL;
-	bool tls = !rest;
-
-	if (tls)
-		rest = text_after(url, "https://");
-	if (rest) {
-		address = xstrndup(rest, strcspn(rest, "/?#"));
-		ret->port = tls ? 443 : 80;
-		if (!strchr(address, '@') && text_host_port(address, &ret->host, &ret->port) == 0) {
-			ret->endpoint = xstrndup(url, (size_t)(rest - url) + strlen(address));
-			return 0;
-		}
-	}
-	return err_set(err, -EINVAL,
-		"'%s' is not a URL (expected http://host:port/... or https://host:port/... "
-		"without a user)",
-		url);
-}
 
 static int set_headers(struct curl_slist **ret, const char *const *headers)
 {
@@ -247,8 +219,7 @@ static void request_destroy(struct http_request *r)
 	curl_slist_free_all(r->addresses);
 	loop_timer_free(r->address_timer);
 	buf_done(&r->body);
-	free(r->url.endpoint);
-	free(r->url.host);
+	free(r->endpoint);
 	free(r->pool_name);
 	free(r->ca);
 	free(r->certificate);
@@ -340,11 +311,10 @@ static void request_finish(struct http_request *r)
 	struct err err = {0};
 
 	if (r->too_large)
-		response.rc =
-			err_set(&err, -EMSGSIZE, "the response from %s is larger than %zu bytes",
-				r->url.endpoint, r->body.max);
+		response.rc = err_set(&err, -EMSGSIZE,
+			"the response from %s is larger than %zu bytes", r->endpoint, r->body.max);
 	else if (r->code != CURLE_OK)
-		response.rc = http_explain(r->easy, r->code, r->error, r->url.endpoint, &tls, &err);
+		response.rc = http_explain(r->easy, r->code, r->error, r->endpoint, &tls, &err);
 	if (response.rc < 0)
 		explain_old_address(r, &err);
 	else
@@ -368,7 +338,7 @@ static bool request_deliver(struct http_request *r)
 	}
 	r->busy--;
 	if (rc < 0) {
-		err_errno(&err, rc, "the stream from %s was aborted", r->url.endpoint);
+		err_errno(&err, rc, "the stream from %s was aborted", r->endpoint);
 		request_fail(r, rc, err.text);
 		return false;
 	}
@@ -408,7 +378,7 @@ static void request_resolved(struct http_request *r)
 		rc = request_launch(r, &err);
 	else
 		rc = http_explain_unknown(r->address_timed_out ? NULL : http_host_failure(r->host),
-			loop_now(r->http->loop) - r->begun_at, r->url.endpoint, &err);
+			loop_now(r->http->loop) - r->begun_at, r->endpoint, &err);
 	if (rc < 0)
 		request_fail(r, rc, err.text);
 }
@@ -620,20 +590,25 @@ static int request_start(
 	struct http_request *r, const struct http_options *options, struct err *err)
 {
 	struct http *http = r->http;
-	int rc = http_url_read(&r->url, options->url, err);
+	struct url url;
+	int rc = url_parse(&url, options->url);
 
 	if (rc < 0)
-		return rc;
+		return err_set(err, rc,
+			"'%s' is not a URL (expected http://host:port/... or https://host:port/... "
+			"without a user)",
+			options->url);
+	r->endpoint = xstrndup(options->url, url.origin_len);
 	r->pool_name = xstrdup(options->pool ? options->pool : "main");
 	rc = request_setup(r, options, err);
-	if (rc == 0 && !is_address(r->url.host)) {
-		r->host = http_host_get(http->hosts, r->url.host, r->url.port);
+	if (rc == 0 && !is_address(url.host)) {
+		r->host = http_host_get(http->hosts, url.host, url.port);
 		rc = request_look_up(r, options->fresh, err);
 	}
 	if (rc == 0 && !r->address_timer)
 		rc = request_launch(r, err);
 	if (rc < 0)
-		return err_wrap(err, rc, "cannot send a request to %s", r->url.endpoint);
+		return err_wrap(err, rc, "cannot send a request to %s", r->endpoint);
 	list_add_tail(&http->requests, &r->link);
 	return 0;
 }

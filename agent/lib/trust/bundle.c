@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "trust/ca.h"
 #include "trust/ossl.h"
 
@@ -242,7 +243,7 @@ static int check_word(const char *name, const char *text, size_t max, struct err
 
 static int check_endpoint(const struct bundle_field *f, const char *url, struct err *err)
 {
-	if (text_starts(url, "http://") || text_starts(url, "https://"))
+	if (url_after_scheme(url))
 		return 0;
 	return err_set(err, -EINVAL,
 		"'%s' is not a URL (expected http://host:port or https://host:port)", f->name);

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "channel/channel.h"
 #include "conf/conf.h"
 #include "core/features.h"
@@ -129,15 +130,13 @@ static char *etcd_addresses(const struct admission *a)
 
 	address_list_init(&own, a->rt->conf->member.address, NULL, 0);
 	for (size_t i = 0; i < bundle->endpoint_count && rc == 0; i++) {
-		const char *rest = text_after(bundle->endpoints[i], "https://");
-		CLEANUP(freep) char *host = NULL;
-		int port = 0;
+		struct url url;
 
-		if (!rest || text_host_port(rest, &host, &port) < 0)
+		if (url_parse(&url, bundle->endpoints[i]) < 0 || !url.tls)
 			continue;
-		CLEANUP(freep) char *client = reach_address(host, port);
-		CLEANUP(freep) char *peer = reach_address(host, a->rt->conf->etcd.peer_port);
-		if (is_own_host(a, &own, host)) {
+		CLEANUP(freep) char *client = reach_address(url.host, url.port);
+		CLEANUP(freep) char *peer = reach_address(url.host, a->rt->conf->etcd.peer_port);
+		if (is_own_host(a, &own, url.host)) {
 			has_own = true;
 			rc = buf_printf(&b, " %s", client);
 			if (rc == 0 && a->redeem->voting)

@@ -284,16 +284,11 @@ static int founding_make_values(struct founding *f, struct err *err)
 
 /* The address at which the etcd of a collective of one server listens. Several agents on one host have loopback addresses
  * of their own. */
-static char *founding_endpoint(const struct conf *conf)
+static const char *founding_address(const struct conf *conf)
 {
 	const char *own = conf->member.address;
-	CLEANUP(freep)
-	char *url = xasprintf(own && strchr(own, ':') ? "https://[%s]:%d" : "https://%s:%d",
-		own ? own : "", conf->etcd.client_port);
 
-	if (own && conf_url_is_loopback(url))
-		return TAKE(url);
-	return xasprintf("https://127.0.0.1:%d", conf->etcd.client_port);
+	return own && conf_host_is_loopback(own) ? own : "127.0.0.1";
 }
 
 static int founding_fill_bundle(struct founding *f, struct err *err)
@@ -301,7 +296,11 @@ static int founding_fill_bundle(struct founding *f, struct err *err)
 	const struct conf *conf = f->rt->conf;
 
 	if (conf_own_etcd(conf)) {
-		CLEANUP(freep) char *endpoint = founding_endpoint(conf);
+		const char *address = founding_address(conf);
+		CLEANUP(freep)
+		char *endpoint =
+			xasprintf(strchr(address, ':') ? "https://[%s]:%d" : "https://%s:%d",
+				address, conf->etcd.client_port);
 
 		bundle_add_endpoint(f->bundle, endpoint);
 		f->bundle->own_etcd = true;
@@ -336,12 +335,9 @@ static int founding_check_port(
 static int founding_check_ports(const struct founding *f, struct err *err)
 {
 	const struct conf *conf = f->rt->conf;
-	CLEANUP(freep) char *url = founding_endpoint(conf);
-	CLEANUP(freep) char *host = NULL;
-	int port, rc = text_host_port(text_after(url, "https://"), &host, &port);
+	const char *host = founding_address(conf);
+	int rc = founding_check_port(f, host, conf->etcd.client_port, "etcd.client_port", err);
 
-	if (rc == 0)
-		rc = founding_check_port(f, host, conf->etcd.client_port, "etcd.client_port", err);
 	if (rc == 0)
 		rc = founding_check_port(f, host, conf->etcd.peer_port, "etcd.peer_port", err);
 	return rc;

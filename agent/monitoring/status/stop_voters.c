@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "cluster/cluster.h"
 #include "cluster/links.h"
 #include "cluster/local.h"
@@ -42,16 +43,15 @@ static const struct roster_member *find_external_host(
 {
 	const struct roster_member *all[ROSTER_MAX], *found = NULL;
 	unsigned n = roster_list(roster, 0, NULL, all, ROSTER_MAX), matches = 0;
-	const char *authority = strstr(listed->client, "://");
-	CLEANUP(freep) char *host = NULL;
-	int port = 0;
+	struct url url;
 
-	if (!authority || text_host_port(authority + strlen("://"), &host, &port) < 0)
-		host = xstrdup("");
+	/* Without a URL the host is empty, and the name alone decides. */
+	(void)!url_parse(&url, listed->client);
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (is_same_host(all[i]->name, listed->name) || is_same_host(all[i]->name, host))
+		if (is_same_host(all[i]->name, listed->name) ||
+			is_same_host(all[i]->name, url.host))
 			return all[i];
-		if (text_eq(all[i]->address, host)) {
+		if (text_eq(all[i]->address, url.host)) {
 			found = all[i];
 			matches++;
 		}

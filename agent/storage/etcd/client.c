@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "etcd/client_private.h"
 #include "io/loop.h"
 
@@ -295,23 +296,12 @@ static void client_on_left(void *arg)
 
 static int client_check_url(const char *url, struct err *err)
 {
-	const char *rest = text_after(url, "http://");
-	CLEANUP(freep) char *host = NULL;
-	CLEANUP(freep) char *address = NULL;
 	char shown[TEXT_PRINTABLE_MAX];
-	int port = 0;
-	size_t len;
+	struct url parsed;
 
-	if (!rest)
-		rest = text_after(url, "https://");
-	if (rest && strlen(url) < URL_MAX) {
-		len = strlen(rest);
-		if (len && rest[len - 1] == '/')
-			len--;
-		address = xstrndup(rest, len);
-		if (!strpbrk(address, "/?#@ ") && text_host_port(address, &host, &port) == 0)
-			return 0;
-	}
+	if (strlen(url) < URL_MAX && url_parse(&parsed, url) == 0 &&
+		(!url[parsed.origin_len] || text_eq(url + parsed.origin_len, "/")))
+		return 0;
 	return err_set(err, -EINVAL,
 		"'%s' is not an etcd endpoint (expected http://host:port or https://host:port)",
 		text_printable(url, strlen(url), shown));

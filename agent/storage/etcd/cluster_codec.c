@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/url.h"
 #include "etcd/codec_json.h"
 
 /* ---- requests ---- */
@@ -96,7 +97,7 @@ static int decode_url(char *ret, size_t size, const json *object, const char *na
 		return 0;
 	if (decode_word(ret, size, json_first(urls), name, err) < 0)
 		return -EPROTO;
-	if (!text_starts(ret, "http://") && !text_starts(ret, "https://"))
+	if (!url_after_scheme(ret))
 		return err_set(err, -EPROTO, "'%s' has no http:// or https:// URL", name);
 	return 0;
 }

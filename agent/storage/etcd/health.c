@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "conf/conf.h"
 #include "core/stopping.h"
 #include "etcd/client_private.h"
@@ -500,9 +501,11 @@ static void address_free(struct address *a)
 
 bool etcd_health_may_ask(const char *url, bool local)
 {
-	return (text_starts(url, "http://") || text_starts(url, "https://")) &&
-	       strlen(url) < URL_MAX && !strstr(url, "://169.254.") && !strstr(url, "://[fe80:") &&
-	       !strchr(url, '@') && (local || !conf_url_is_loopback(url));
+	struct url at;
+
+	return strlen(url) < URL_MAX && url_parse(&at, url) == 0 &&
+	       !text_starts(at.host, "169.254.") && !text_starts(at.host, "fe80:") &&
+	       (local || !conf_host_is_loopback(at.host));
 }
 
 static bool has_local_endpoint(const struct etcd_health *h)

@@ -18,6 +18,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "identity/floating.h"
 
 #define DUMP_PART_MAX 32768 /* the kernel sends no more at once */
@@ -350,18 +351,12 @@ bool address_lacks_route(const char *address)
 /* Begins the list with the source of the route to the endpoint. other: not if the endpoint is on this host. */
 static void add_route_to(struct address_list *list, const char *endpoint, bool other)
 {
-	CLEANUP(freep) char *host = NULL;
-	CLEANUP(freep) char *plain = NULL;
 	char from[INET6_ADDRSTRLEN];
-	const char *rest = strstr(endpoint, "://");
-	int port = 2379;
+	struct url url;
 
-	if (!rest)
+	if (url_parse(&url, endpoint) < 0 || route_source(url.host, from) != 0)
 		return;
-	plain = xstrndup(rest + 3, strcspn(rest + 3, "/"));
-	if (text_host_port(plain, &host, &port) < 0 || route_source(host, from) != 0)
-		return;
-	if (!other || !text_eq(from, host))
+	if (!other || !text_eq(from, url.host))
 		list->at[list->n++] = other ? address_lasting(from) : xstrdup(from);
 }
 

@@ -16,6 +16,7 @@
 #include "base/name.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "tests/lib/suite.h"
 
 START_TEST(err_is_prefixed_once_a_layer)
@@ -29,6 +30,72 @@ START_TEST(err_is_prefixed_once_a_layer)
 	err_wrap(&err, -ENOENT, "cannot open %s", "/x");
 	ck_assert_str_eq(err.text, "cannot open /x: No such file or directory");
 	ck_assert_int_eq(err_set(NULL, -EIO, "nobody listens"), -EIO);
+}
+END_TEST
+
+START_TEST(err_keeps_its_command_while_that_is_whole)
+{
+	struct err err = {"x is open"};
+
+	ck_assert_int_eq(err_add_command(&err, -EACCES, "chmod 600 %s", "x"), -EACCES);
+	err_wrap(&err, 0, "key");
+	ck_assert_str_eq(err.text, "key: x is open; run: chmod 600 x");
+	ck_assert_str_eq(err_command(&err), "chmod 600 x");
+	ck_assert_uint_eq(err.cause_len, strlen("key: x is open"));
+	err_set(&err, 0, "y; run: reboot");
+	ck_assert_ptr_null(err_command(&err));
+	err_add_command(&err, 0, "rm %*s", ERR_TEXT_MAX / 2, "y");
+	ck_assert_ptr_nonnull(err_command(&err));
+	err_wrap(&err, 0, "key");
+	ck_assert_ptr_null(err_command(&err));
+	err_add_command(&err, 0, "rm %*s", ERR_TEXT_MAX / 2, "y");
+	ck_assert_ptr_null(err_command(&err));
+}
+END_TEST
+
+START_TEST(characters_are_decoded_and_counted)
+{
+	static const char text[] = "a\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80\xe2\x82";
+	static const uint32_t codes[] = {'a', 0xe4, 0x20ac, 0x1f600, TEXT_NOT_UTF8, TEXT_NOT_UTF8};
+	size_t at = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(codes); i++) {
+		uint32_t code;
+
+		at += text_next_char(text + at, strlen(text + at), &code);
+		ck_assert_uint_eq(code, codes[i]);
+	}
+	ck_assert_uint_eq(text_next_char(text + at, 0, NULL), 0);
+	ck_assert_uint_eq(text_count_chars(text, strlen(text)), ARRAY_SIZE(codes));
+}
+END_TEST
+
+START_TEST(urls_are_taken_apart)
+{
+	static const struct {
+		const char *text, *host;
+		int port;
+		const char *rest;
+	} good[] = {
+		{"https://10.0.0.1:13002", "10.0.0.1", 13002, ""},
+		{"http://Etcd_1.example/v3?a=b@c", "Etcd_1.example", 80, "/v3?a=b@c"},
+		{"https://[fd00:0::A]/", "fd00:0::A", 443, "/"},
+		{"https://[fe80::1%eth0]:1", "fe80::1%eth0", 1, ""},
+	};
+	static const char *const bad[] = {"", "a:1", "ftp://a", "http://", "http:///a", "http:/a",
+		"http://a:", "http://a:0", "http://a:65536", "http://a:x", "http://u@a:1",
+		"http://a b:1", "http://[::1", "http://::1"};
+	struct url url;
+
+	for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
+		ck_assert_msg(url_parse(&url, good[i].text) == 0, "%s", good[i].text);
+		ck_assert_str_eq(url.host, good[i].host);
+		ck_assert_int_eq(url.port, good[i].port);
+		ck_assert_str_eq(good[i].text + url.origin_len, good[i].rest);
+		ck_assert(url.tls == text_starts(good[i].text, "https:"));
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
+		ck_assert_msg(url_parse(&url, bad[i]) == -EINVAL && !*url.host, "%s", bad[i]);
 }
 END_TEST
 
@@ -355,6 +422,9 @@ static Suite *base_suite(void)
 	TCase *tc = tcase_create("base");
 
 	tcase_add_test(tc, err_is_prefixed_once_a_layer);
+	tcase_add_test(tc, err_keeps_its_command_while_that_is_whole);
+	tcase_add_test(tc, characters_are_decoded_and_counted);
+	tcase_add_test(tc, urls_are_taken_apart);
 	tcase_add_test(tc, buf_keeps_its_ceiling_and_its_contents);
 	tcase_add_test(tc, numbers_are_strict);
 	tcase_add_test(tc, durations_as_people_write_them);
