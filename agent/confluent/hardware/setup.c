@@ -2,7 +2,6 @@
 #include "hardware/setup.h"
 
 #include <errno.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,6 +13,7 @@
 #include "bridge/enabled.h"
 #include "conf/conf.h"
 #include "hardware/unit_user.h"
+#include "io/net.h"
 #include "io/worker.h"
 #include "wire/confluent_folder.h"
 
@@ -93,17 +93,10 @@ static int setup_check_dropin(bool follows, struct err *err)
 	return 0;
 }
 
-/* This binds the port instead of connecting, because confluent logs a traceback for each connection that does not log in. A socket
- * with SO_REUSEADDR that does not listen keeps nobody from the port. */
+/* This binds the port instead of connecting, because confluent logs a traceback for each connection that does not log in. */
 static bool setup_port_is_closed(int port)
 {
-	const struct sockaddr_in address = {.sin_family = AF_INET,
-		.sin_port = htons((uint16_t)port),
-		.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	CLEANUP(closep) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
-	       bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
+	return net_try_bind("127.0.0.1", port) == 0;
 }
 
 void setup_rehearse(const char *config_dir, int port, struct setup_rehearsal *ret)

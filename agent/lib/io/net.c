@@ -375,6 +375,26 @@ int net_listen_tcp(struct net_listener **ret, struct loop *loop, const char *add
 	return 0;
 }
 
+/* A socket with SO_REUSEADDR that does not listen is in nobody's way. */
+int net_try_bind(const char *address, int port)
+{
+	const struct addrinfo hints = {
+		.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
+	CLEANUP(freep) char *service = xasprintf("%d", port);
+	CLEANUP(closep) int fd = -1;
+	struct addrinfo *found;
+	int rc = 0;
+
+	if (getaddrinfo(address, service, &hints, &found) != 0)
+		return -ENOENT;
+	fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) < 0 ||
+		bind(fd, found->ai_addr, found->ai_addrlen) < 0)
+		rc = -errno;
+	freeaddrinfo(found);
+	return rc;
+}
+
 /* Unix sockets. */
 
 static int unix_address(struct sockaddr_un *ret, const char *path, struct err *err)

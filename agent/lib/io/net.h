@@ -29,6 +29,9 @@ int net_listen_tcp(struct net_listener **ret, struct loop *loop, const char *add
 	net_accept_fn *fn, void *arg, struct err *err) MUST_CHECK;
 /* Returns a listening socket, or a negative errno. :: includes IPv4, whatever net.ipv6.bindv6only says. */
 int net_tcp_socket(const struct sockaddr_storage *where, socklen_t len) MUST_CHECK;
+/* Tests whether a listener could bind this address and port, without keeping anybody from them. Returns the error of bind();
+ * -ENOENT: it is no IP address. Any thread may call it. */
+int net_try_bind(const char *address, int port) MUST_CHECK;
 /* Replaces a stale socket file. -EADDRINUSE ("already running"): another agent serves the path.
  * -EBUSY: another program does, which a connection attempt finds out. The socket gets its final mode and group (gid
  * -1: unchanged) before anybody can connect; a missing folder is created with mode 0755.

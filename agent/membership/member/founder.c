@@ -309,26 +309,17 @@ static int founding_fill_bundle(struct founding *f, struct err *err)
 	return etcdconf_fill_bundle(f->bundle, conf, err);
 }
 
-static void founding_on_accept(int fd, const char *peer UNUSED, void *arg UNUSED)
+static int founding_check_port(const char *host, int port, const char *option, struct err *err)
 {
-	close(fd);
-}
+	const int rc = net_try_bind(host, port);
 
-static int founding_check_port(
-	const struct founding *f, const char *host, int port, const char *option, struct err *err)
-{
-	struct net_listener *listener;
-	int rc = net_listen_tcp(&listener, f->rt->loop, host, port, founding_on_accept, NULL, err);
-
-	if (rc == 0)
-		net_listener_free(listener);
 	if (rc == -EADDRINUSE)
 		return err_set(err, rc,
 			"the built-in etcd can't start, because another program uses port "
 			"%d at %s: "
 			"choose another port with %s in collective.conf, and restart collectived",
 			port, host, option);
-	return rc;
+	return rc < 0 ? err_errno(err, rc, "cannot listen on %s port %d", host, port) : 0;
 }
 
 /* Call it only while this server's etcd does not run, which would be taken for another program. */
@@ -336,10 +327,10 @@ static int founding_check_ports(const struct founding *f, struct err *err)
 {
 	const struct conf *conf = f->rt->conf;
 	const char *host = founding_address(conf);
-	int rc = founding_check_port(f, host, conf->etcd.client_port, "etcd.client_port", err);
+	int rc = founding_check_port(host, conf->etcd.client_port, "etcd.client_port", err);
 
 	if (rc == 0)
-		rc = founding_check_port(f, host, conf->etcd.peer_port, "etcd.peer_port", err);
+		rc = founding_check_port(host, conf->etcd.peer_port, "etcd.peer_port", err);
 	return rc;
 }
 

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fts.h>
 #include <limits.h>
-#include <netinet/in.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,6 +20,7 @@
 #include "identity/identity.h"
 #include "identity/install.h"
 #include "identity/runtime.h"
+#include "io/net.h"
 #include "member/etcdconf.h"
 #include "status/startup.h"
 #include "supervisor/folder.h"
@@ -64,19 +64,15 @@ static int check_identity(const struct next_start *s, const struct conf *conf,
 /* A port that is in use by this member now is free after its restart. */
 static int check_port(const struct next_start *s, const char *option, int port, struct err *err)
 {
-	const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-	int fd, rc = 0;
+	int rc;
 
 	if (port == s->ports[0] || port == s->ports[1] || port == s->ports[2])
 		return 0;
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
+	rc = net_try_bind("0.0.0.0", port);
+	/* Other errors, such as a lack of descriptors, say nothing about the port. */
+	if (rc != -EADDRINUSE && rc != -EACCES && rc != -EPERM)
 		return 0;
-	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
-	if (bind(fd, (const struct sockaddr *)&any, sizeof(any)) < 0)
-		rc = err_errno(err, -errno, "%s: can't listen on port %d", option, port);
-	close(fd);
-	return rc;
+	return err_errno(err, rc, "%s: can't listen on port %d", option, port);
 }
 
 static int check_builtin(

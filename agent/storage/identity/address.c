@@ -20,6 +20,7 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "identity/floating.h"
+#include "io/net.h"
 
 #define DUMP_PART_MAX 32768 /* the kernel sends no more at once */
 
@@ -416,19 +417,10 @@ bool address_is_here(const char *address)
 
 bool address_is_foreign(const char *address)
 {
-	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
-	struct addrinfo *ai = NULL;
-	CLEANUP(closep) int fd = -1;
-	int number = 0;
+	const int rc = address ? net_try_bind(address, 0) : 0;
 
-	if (!address || getaddrinfo(address, NULL, &hints, &ai) != 0)
-		return false;
-	fd = socket(ai->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || bind(fd, ai->ai_addr, ai->ai_addrlen) < 0)
-		number = errno;
-	freeaddrinfo(ai);
 	/* EINVAL: it is link-local, and so needs an interface */
-	return number == EADDRNOTAVAIL || number == EAFNOSUPPORT || number == EINVAL;
+	return rc == -EADDRNOTAVAIL || rc == -EAFNOSUPPORT || rc == -EINVAL;
 }
 
 int address_foreign_error(const char *address, const char *server, struct err *err)

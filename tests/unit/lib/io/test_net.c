@@ -340,6 +340,21 @@ START_TEST(a_port_in_use_is_named)
 }
 END_TEST
 
+START_TEST(a_trial_bind_finds_a_listener_and_leaves_nothing)
+{
+	struct net_listener *l;
+	int port;
+
+	ck_assert_int_eq(net_listen_tcp(&l, loop, "127.0.0.1", 0, on_accept, NULL, NULL), 0);
+	port = net_listener_port(l);
+	ck_assert_int_eq(net_try_bind("127.0.0.1", port), -EADDRINUSE);
+	ck_assert_int_eq(net_try_bind("0.0.0.0", port), -EADDRINUSE);
+	net_listener_free(l);
+	ck_assert_int_eq(net_try_bind("127.0.0.1", port), 0);
+	ck_assert_int_eq(net_try_bind("localhost", port), -ENOENT);
+}
+END_TEST
+
 START_TEST(a_name_is_no_address_to_listen_on)
 {
 	struct net_listener *l;
@@ -515,6 +530,7 @@ static Suite *io_net_suite(void)
 	tcase_add_loop_test(tc, every_address_takes_v4_and_names_the_peer_as_v4, 0, 2);
 	tcase_add_test(tc, accepted_connections_send_at_once);
 	tcase_add_test(tc, a_port_in_use_is_named);
+	tcase_add_test(tc, a_trial_bind_finds_a_listener_and_leaves_nothing);
 	tcase_add_test(tc, a_name_is_no_address_to_listen_on);
 	tcase_add_test(tc, a_listener_may_be_freed_while_it_accepts);
 	tcase_add_test(tc, when_descriptors_run_out_accepting_pauses_and_goes_on);
