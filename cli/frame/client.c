@@ -92,6 +92,9 @@ static int client_connect_error(const char *path, int rc, struct err *err)
 			"collectived is not running (nothing is listening on %s): "
 			"systemctl start collectived",
 			path);
+	case -ENAMETOOLONG:
+		return err_set(err, rc, "the socket path is longer than %zu characters: %s",
+			sizeof((struct sockaddr_un){0}.sun_path) - 1, path);
 	case -EACCES:
 	case -EPERM:
 		return err_set(err, rc, "no permission to use %s: run this command as root", path);
@@ -104,26 +107,44 @@ static int client_connect_error(const char *path, int rc, struct err *err)
 	}
 }
 
+int client_dial(const char *path, usec_t timeout)
+{
+	const struct timeval limit = {.tv_sec = timeout / USEC_PER_SEC};
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	CLEANUP(closep) int fd = -1;
+	int connected;
+
+	if (strlen(path) >= sizeof(address.sun_path))
+		return -ENAMETOOLONG;
+	memcpy(address.sun_path, path, strlen(path));
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	/* on Linux the send timeout also limits connect(), which waits while the agent's backlog is full */
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) < 0 ||
+		connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
+		return -errno;
+	connected = fd;
+	fd = -1;
+	return connected;
+}
+
 static int client_connect(struct client *c, struct err *err)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct timeval timeout = {.tv_sec = CLIENT_CONNECT_TIMEOUT / USEC_PER_SEC};
-	size_t len = strlen(c->socket);
+	const int fd = client_dial(c->socket, CLIENT_CONNECT_TIMEOUT);
 
-	if (len >= sizeof(address.sun_path))
-		return err_set(err, -ENAMETOOLONG,
-			"the socket path is longer than %zu characters: %s",
-			sizeof(address.sun_path) - 1, c->socket);
-	memcpy(address.sun_path, c->socket, len + 1);
-	c->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (c->fd < 0)
-		return err_errno(err, -errno, "cannot create a socket");
-	/* on Linux the send timeout also limits connect(), which waits while the agent's backlog is full */
-	if (setsockopt(c->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0)
-		return err_errno(err, -errno, "cannot set a timeout");
-	if (connect(c->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-		return client_connect_error(c->socket, -errno, err);
+	if (fd < 0)
+		return client_connect_error(c->socket, fd, err);
+	c->fd = fd;
 	return 0;
+}
+
+int client_next_frame(const struct buf *in, size_t *at, struct frame *ret, struct err *err)
+{
+	const struct buf rest = {.data = in->data ? in->data + *at : NULL, .len = in->len - *at};
+	const int rc = frame_get(&rest, FRAME_BODY_MAX, ret, err);
+
+	if (rc > 0)
+		*at += FRAME_HEADER + ret->len;
+	return rc;
 }
 
 static int client_closed_early(struct err *err)
@@ -265,16 +286,10 @@ static int client_receive_some(struct client *c, struct err *err)
 static int client_receive_frame(struct client *c, struct frame *ret, struct err *err)
 {
 	for (;;) {
-		const struct buf rest = {
-			.data = c->in.data ? c->in.data + c->at : NULL,
-			.len = c->in.len - c->at,
-		};
-		int rc = frame_get(&rest, FRAME_BODY_MAX, ret, err);
+		int rc = client_next_frame(&c->in, &c->at, ret, err);
 
-		if (rc > 0) {
-			c->at += FRAME_HEADER + ret->len;
+		if (rc > 0)
 			return 0;
-		}
 		if (rc == -ESHUTDOWN)
 			return client_closed_early(err);
 		if (rc == 0)

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"
+#include "wire/frame.h"
 #include "wire/json.h"
 
 #define CLIENT_CONNECT_TIMEOUT (2 * USEC_PER_SEC)
@@ -20,6 +21,12 @@
 
 /* The clock of all timeouts. */
 usec_t client_now(void);
+
+/* Returns a blocking descriptor that is connected to the socket, or a negative errno. -EAGAIN: the time is up. */
+int client_dial(const char *path, usec_t timeout) MUST_CHECK;
+/* As frame_get() for the bytes from *at on, which it moves past a whole frame. */
+int client_next_frame(
+	const struct buf *in, size_t *at, struct frame *ret, struct err *err) MUST_CHECK;
 
 /* Takes request. *ret_answer: the object inside {"collective":…}, new. If the agent has refused the request, this
  * function succeeds and the answer has a member "error". Fails if there is no answer: -ENOENT (the agent does not

@@ -5,8 +5,6 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/time.h>
-#include <sys/un.h>
 
 #include "base/file.h"
 #include "cli/frame/client.h"
@@ -30,23 +28,12 @@ void all_link_close(struct all_link *link)
 
 int all_link_connect(struct all_link *link, const char *path, struct err *err)
 {
-	const struct timeval timeout = {.tv_sec = CLIENT_ANSWER_TIMEOUT / USEC_PER_SEC};
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	int rc;
+	const int fd = link->fd >= 0 ? link->fd : client_dial(path, CLIENT_ANSWER_TIMEOUT);
 
-	if (link->fd >= 0)
-		return 0;
-	if (strlen(path) >= sizeof(address.sun_path))
-		return err_errno(err, -ENAMETOOLONG, "cannot connect to %s", path);
-	memcpy(address.sun_path, path, strlen(path));
-	link->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (link->fd >= 0 &&
-		setsockopt(link->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
-		connect(link->fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-		return 0;
-	rc = err_errno(err, -errno, "cannot connect to %s", path);
-	all_link_close(link);
-	return rc;
+	if (fd < 0)
+		return err_errno(err, fd, "cannot connect to %s", path);
+	link->fd = fd;
+	return 0;
 }
 
 static int link_wait(const struct all_link *link, short events, usec_t timeout, struct err *err)
@@ -146,16 +133,10 @@ static int link_read(struct all_link *link, usec_t timeout, struct err *err)
 int all_link_receive(struct all_link *link, usec_t timeout, struct frame *ret, struct err *err)
 {
 	for (;;) {
-		const struct buf rest = {
-			.data = link->in.data ? link->in.data + link->at : NULL,
-			.len = link->in.len - link->at,
-		};
-		int rc = frame_get(&rest, FRAME_BODY_MAX, ret, err);
+		int rc = client_next_frame(&link->in, &link->at, ret, err);
 
-		if (rc > 0) {
-			link->at += FRAME_HEADER + ret->len;
+		if (rc > 0)
 			return 0;
-		}
 		if (rc == 0)
 			rc = link_read(link, timeout, err);
 		if (rc < 0)
