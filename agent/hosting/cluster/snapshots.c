@@ -116,7 +116,7 @@ static bool snapshots_due(const struct snapshots *s)
 {
 	usec_t age = snapshots_age(s);
 
-	if (!*s->last.name || age >= SNAPSHOTS_PERIOD || age < -SNAPSHOT_CLOCKS_DIFFER)
+	if (!*s->last.name || age >= SNAPSHOTS_PERIOD || age < -FILE_DATED_AHEAD)
 		return true;
 	/* no member can read the records of an earlier one any more */
 	if (s->last.revision < s->key_rev && loop_now(s->rt->loop) - s->key_seen > KEY_SETTLED)

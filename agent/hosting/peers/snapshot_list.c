@@ -77,8 +77,8 @@ bool snapshot_name_parse(const char *file, struct snapshot_name *ret)
 
 int snapshot_name_compare(const struct snapshot_name *a, const struct snapshot_name *b, usec_t now)
 {
-	const bool a_ahead = a->at > now + SNAPSHOT_CLOCKS_DIFFER;
-	const bool b_ahead = b->at > now + SNAPSHOT_CLOCKS_DIFFER;
+	const bool a_ahead = a->at > now + FILE_DATED_AHEAD;
+	const bool b_ahead = b->at > now + FILE_DATED_AHEAD;
 
 	if (a_ahead != b_ahead)
 		return a_ahead ? 1 : -1;
@@ -129,7 +129,7 @@ static void files_add(struct files *files, const char *name, const struct stat *
 		parsed = (struct snapshot_name){.at = modified};
 	files->at = xgrow(files->at, files->n, sizeof(*files->at));
 	files->at[files->n++] = (struct file){.name = xstrdup(name),
-		.at = parsed.at > now ? modified : parsed.at,
+		.at = parsed.at > now + FILE_DATED_AHEAD ? modified : parsed.at,
 		.modified = modified,
 		.revision = parsed.revision,
 		.size = st->st_size,

@@ -22,9 +22,7 @@
 #define SNAPSHOT_MANUAL "-manual"
 /* No manual snapshot is removed before this age while there is room, however many follow it. */
 #define SNAPSHOT_MANUAL_AGE (7 * 86400 * USEC_PER_SEC)
-/* A time that is further in the future is of a wrong clock. */
-#define SNAPSHOT_CLOCKS_DIFFER (3600 * USEC_PER_SEC)
-#define SNAPSHOT_LIST_MAX      500
+#define SNAPSHOT_LIST_MAX   500
 /* A complete snapshot consists of pages, whose size is a multiple of this one, and a checksum. */
 #define SNAPSHOT_PAGE	  512
 #define SNAPSHOT_CHECKSUM 32

@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "base/usec.h"
 
-/* A name may be dated so much later than the clock says, and still counts as new. */
+/* A name that is dated more than this after the present time is "in the future": one of the two clocks is wrong. */
 #define FILE_DATED_AHEAD (60 * USEC_PER_SEC)
 
 struct dirent;

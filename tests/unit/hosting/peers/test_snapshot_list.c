@@ -207,7 +207,7 @@ START_TEST(the_list_has_those_of_the_future_last)
 {
 	static const struct snapshot_name sorted[] = {{.at = NOW + 60 * USEC_PER_SEC},
 		{.at = NOW, .revision = 2}, {.at = NOW, .revision = 1}, {.at = NOW - YEARS},
-		{.at = NOW + YEARS}, {.at = NOW + DAY}};
+		{.at = NOW + YEARS}, {.at = NOW + DAY}, {.at = NOW + 61 * USEC_PER_SEC}};
 
 	for (size_t i = 1; i < ARRAY_SIZE(sorted); i++) {
 		ck_assert_int_lt(snapshot_name_compare(&sorted[i - 1], &sorted[i], NOW), 0);
