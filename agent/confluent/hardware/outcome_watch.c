@@ -2,7 +2,6 @@
 #include "hardware/outcome_watch.h"
 
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "api/database.h"
@@ -14,6 +13,7 @@
 #include "consolelog/log_reader.h"
 #include "hardware/outcome_file.h"
 #include "hardware/program.h"
+#include "hardware/setup.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
 #include "io/clock.h"
@@ -52,8 +52,8 @@ struct log_poll {
 	struct log_console_query nodes[POLL_MAX];
 	size_t n;
 	enum log_console consoles[POLL_MAX];
-	struct timespec started; /* confluent has; zero: it is not known */
-	time_t false_start; /* a start that has been in the future, because the clock was set back */
+	usec_t started;	    /* when confluent has; 0: it is not known */
+	usec_t false_start; /* a start that has been in the future, because the clock was set back */
 	struct disk_facts disk;
 	bool full;
 };
@@ -70,11 +70,11 @@ struct outcome_watch {
 	struct loop_timer *timer;
 	struct worker *worker; /* NULL: it was not needed so far */
 	bool polling;
-	uint32_t next;		 /* the node to visit */
-	bool visited_all;	 /* a node without an outcome has come to this member since */
-	char *folder;		 /* of the report */
-	struct timespec started; /* of the last poll, like the next */
-	time_t false_start;
+	uint32_t next;	  /* the node to visit */
+	bool visited_all; /* a node without an outcome has come to this member since */
+	char *folder;	  /* of the report */
+	usec_t started;	  /* of the last poll, like the next */
+	usec_t false_start;
 };
 
 static const struct db *watch_db(const struct outcome_watch *w)
@@ -331,14 +331,13 @@ static int poll_run(void *data, struct err *err)
 {
 	struct log_poll *p = data;
 	struct statvfs fs;
-	struct stat st;
+	uid_t user = 0;
 
-	/* Confluent makes its socket before it opens consoles. */
-	if (stat(p->socket, &st) < 0)
+	p->started = setup_confluent_started(p->socket, &user);
+	if (!p->started)
 		return 0;
-	p->started = st.st_mtim;
-	if (st.st_mtime > clock_wall() / USEC_PER_SEC)
-		p->false_start = st.st_mtime;
+	if (p->started / USEC_PER_SEC > clock_wall() / USEC_PER_SEC)
+		p->false_start = p->started;
 	if (log_folder_resolve(&p->folder, err) < 0 || statvfs(p->folder.path, &fs) < 0)
 		return 0;
 	p->disk = (struct disk_facts){
@@ -348,9 +347,9 @@ static int poll_run(void *data, struct err *err)
 	};
 	/* A confluent that runs as root may use the reserved blocks. */
 	p->full = p->disk.size &&
-		  (st.st_uid ? p->disk.free : (uint64_t)fs.f_bfree * fs.f_frsize) < DISK_FULL;
-	log_read_consoles(&p->folder, st.st_mtime == p->false_start ? 0 : st.st_mtime, p->nodes,
-		p->n, p->consoles);
+		  (user ? p->disk.free : (uint64_t)fs.f_bfree * fs.f_frsize) < DISK_FULL;
+	log_read_consoles(&p->folder, p->started == p->false_start ? 0 : p->started / USEC_PER_SEC,
+		p->nodes, p->n, p->consoles);
 	return 0;
 }
 
@@ -387,7 +386,7 @@ static enum outcome_console watch_unjudged_console(const struct outcome_watch *w
 static enum outcome_console watch_console(
 	const struct outcome_watch *w, const struct log_poll *p, size_t i)
 {
-	const bool young = clock_wall() / USEC_PER_SEC < p->started.tv_sec + YOUNG_SECONDS;
+	const bool young = clock_wall() / USEC_PER_SEC < p->started / USEC_PER_SEC + YOUNG_SECONDS;
 	const enum outcome_console last = watch_last_console(w, p->nodes[i].node);
 
 	if (p->consoles[i] == LOG_CONSOLE_UNKNOWN)
@@ -406,8 +405,7 @@ static enum outcome_console watch_console(
 static void watch_take_disk(struct outcome_watch *w, struct log_poll *p)
 {
 	struct outcome_report *report = &w->report;
-	const bool restarted =
-		p->started.tv_sec != w->started.tv_sec || p->started.tv_nsec != w->started.tv_nsec;
+	const bool restarted = p->started != w->started;
 
 	report->was_full = p->full || (report->was_full && !restarted);
 	w->started = p->started;

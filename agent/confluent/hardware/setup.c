@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/buf.h"
 #include "base/file.h"
@@ -91,6 +92,19 @@ static int setup_check_dropin(bool follows, struct err *err)
 		(follows && !strstr(buf_cstr(&text), DROPIN_FOLLOWS)))
 		return err_set(err, -EINVAL, DROPIN " was changed");
 	return 0;
+}
+
+/* Confluent makes its socket anew at each start, before it opens consoles. So this also shows a restart while the agent was
+ * away. */
+usec_t setup_confluent_started(const char *socket, uid_t *ret_user)
+{
+	struct stat st;
+
+	if (stat(socket, &st) < 0)
+		return 0;
+	if (ret_user)
+		*ret_user = st.st_uid;
+	return usec_from_timespec(st.st_mtim);
 }
 
 /* This binds the port instead of connecting, because confluent logs a traceback for each connection that does not log in. */

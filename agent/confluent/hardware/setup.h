@@ -8,13 +8,18 @@
 #ifndef HARDWARE_SETUP_H
 #define HARDWARE_SETUP_H
 
+#include <sys/types.h>
+
 #include "base/err.h"
+#include "base/usec.h"
 
 struct conf;
 struct worker;
 
 bool setup_exists(const struct conf *conf);
 bool setup_confluent_installed(void);
+/* Returns when confluent has started, on the wall clock; 0: it has no socket. ret_user, which may be NULL, gets its user. */
+usec_t setup_confluent_started(const char *socket, uid_t *ret_user);
 /* The program at hardware.socket has answered. */
 void setup_remember(const struct conf *conf, struct worker *disk);
 /* Confluent is fed only because `collective hardware enable` was not repeated after the upgrade from 0.2.0. */

@@ -2,7 +2,6 @@
 #include "installers/recorder.h"
 
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/log.h"
@@ -12,6 +11,7 @@
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "etcd/client.h"
+#include "hardware/setup.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -126,16 +126,6 @@ static void recorder_delete_if_obsolete(const struct store_kv *kv, void *arg)
 		recorder_write(r, name, NULL);
 }
 
-/* Confluent makes its socket anew at each start, so this also shows a restart while the agent was away. 0: there is none. */
-static usec_t read_start_of_confluent(const char *socket)
-{
-	struct stat st;
-
-	if (stat(socket, &st) < 0)
-		return 0;
-	return usec_from_timespec(st.st_mtim);
-}
-
 static void recorder_update(struct recorder *r, const char *boot)
 {
 	const char *name = member_name(r->member);
@@ -154,7 +144,7 @@ static void recorder_update(struct recorder *r, const char *boot)
 					    .init = r->init,
 					    .wall = clock_wall(),
 					    .offline_at = went ? went->at : 0,
-					    .confluent = read_start_of_confluent(r->socket),
+					    .confluent = setup_confluent_started(r->socket, NULL),
 					    .outage = outage && !outage->starting,
 				    });
 	/* A server that has just returned does not have its address yet. */
