@@ -10,6 +10,7 @@
 
 #include "conf/conf.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/conf_string.h"
 #include "tests/unit/lib/conf/conf_dump.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -49,6 +50,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	size_t len = 0;
 	FILE *out;
 
+	/* file_read() refuses a longer file before it is parsed. */
+	if (size > CONF_FILE_MAX)
+		return 0;
 	if (conf_parse_string(&conf, (const char *)data, size, "input", &problems) < 0) {
 		check_refusal(&problems);
 		return 0;

@@ -4,6 +4,7 @@ check_LIBRARIES += tests/lib/libtestclock.a tests/lib/libtest.a
 tests_lib_libtestclock_a_SOURCES = tests/lib/test_clock.c
 tests_lib_libtest_a_CFLAGS = $(AM_CFLAGS) $(CHECK_CFLAGS)
 tests_lib_libtest_a_SOURCES = \
+	tests/lib/action_name.h tests/lib/conf_string.h \
 	tests/lib/suite.h tests/lib/test_clock.h \
 	tests/unit/lib/conf/conf_dump.h tests/unit/lib/conf/conf_golden.h \
 	tests/unit/storage/etcd/etcd_setup.h \

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "tests/lib/action_name.h"
 #include "tests/sim/world.h"
 
 #define TIMEOUT		(SIM_TTL * USEC_PER_SEC / 6)

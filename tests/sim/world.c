@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include "tests/lib/action_name.h"
 #include "tests/sim/world.h"
 
 #include <stdarg.h>

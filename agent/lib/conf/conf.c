@@ -475,8 +475,7 @@ static void read_syntax(struct reader *r)
 	config_destroy(&tree);
 }
 
-static struct conf *conf_read_text(
-	struct buf *text, const char *file, struct conf_problems *problems)
+struct conf *conf_read_text(struct buf *text, const char *file, struct conf_problems *problems)
 {
 	CLEANUP(conf_freep) struct conf *conf = conf_new();
 	struct reader r = {.conf = conf, .file = file, .problems = problems};
@@ -494,24 +493,6 @@ static struct conf *conf_read_text(
 	read_syntax(&r);
 	rules_check(conf, r.refused, file, problems);
 	return TAKE(conf);
-}
-
-int conf_parse_string(struct conf **ret, const char *text, size_t len, const char *name,
-	struct conf_problems *problems)
-{
-	CLEANUP(conf_freep) struct conf *conf = NULL;
-	CLEANUP(buf_done) struct buf copy = BUF_INIT(CONF_FILE_MAX);
-
-	*problems = (struct conf_problems){0};
-	if (buf_add(&copy, text, len) < 0) {
-		problem_add(problems, name, 0, "is larger than %d bytes", CONF_FILE_MAX);
-		return -EINVAL;
-	}
-	conf = conf_read_text(&copy, name, problems);
-	if (problems->n)
-		return -EINVAL;
-	*ret = TAKE(conf);
-	return 0;
 }
 
 /* Call it before the file is read. The links on the way count, too: their owner could switch files after the test. */

@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <sys/types.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/macros.h"
 #include "base/usec.h"
@@ -147,9 +148,9 @@ bool conf_folder_may_move(const struct conf *conf);
 /* Sets paths.config_dir to CONF_PRIVATE_FOLDER if the files have moved there. conf_load() calls it. */
 void conf_find_folder(struct conf *conf);
 
-/* conf_load() for a text, without the checks of files. name: for the messages. */
-int conf_parse_string(struct conf **ret, const char *text, size_t len, const char *name,
-	struct conf_problems *problems) MUST_CHECK;
+/* The part of conf_load() that needs no files. It changes the text, and adds to the problems. The result is incomplete if there
+ * are any, and NULL if the text can't be read at all. file: for the messages. */
+struct conf *conf_read_text(struct buf *text, const char *file, struct conf_problems *problems);
 
 /* For `collectived -t`: like conf_load(), but also checks that groups exist, and the owners of all paths. It may have to
  * wait for a name service or a file server. */

@@ -128,11 +128,6 @@ struct loop_stall loop_stall(const struct loop *loop)
 	return loop->stall;
 }
 
-void loop_stall_reset(struct loop *loop)
-{
-	loop->stall = (struct loop_stall){.what = ""};
-}
-
 /* The heap of timers. */
 
 static bool timer_before(const struct loop_timer *a, const struct loop_timer *b)

@@ -38,13 +38,12 @@ usec_t loop_now(const struct loop *loop);
 struct event_base *loop_base(const struct loop *loop);
 
 struct loop_stall {
-	usec_t longest;	  /* duration of the longest callback since the last reset */
+	usec_t longest;	  /* duration of the longest callback so far */
 	usec_t working;	  /* processor time in it; the rest went to other processes */
 	const char *what; /* loop_doing()'s; else the timer's name, or "io", "defer", "signal" */
 	usec_t at;	  /* end of that callback, CLOCK_BOOTTIME */
 };
 struct loop_stall loop_stall(const struct loop *loop);
-void loop_stall_reset(struct loop *loop);
 /* Names the work of the current callback for loop_stall(). `what` is not copied and must be
  * static. */
 void loop_doing(struct loop *loop, const char *what);

@@ -56,11 +56,6 @@ void etcd_ca_free(struct etcd_ca *ca)
 	free(ca);
 }
 
-const char *etcd_ca_certificate(const struct etcd_ca *ca)
-{
-	return ca->pem;
-}
-
 /* ---- the authority's key ---- */
 
 /* Returns a number from 1 to order - 1. */

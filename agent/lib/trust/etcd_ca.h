@@ -30,8 +30,6 @@ struct etcd_ca;
 int etcd_ca_new(struct etcd_ca **ret, const unsigned char collective_key[KDF_KEY_LEN],
 	const char *collective_id, struct err *err) MUST_CHECK;
 void etcd_ca_free(struct etcd_ca *ca);
-/* PEM; belongs to the authority. */
-const char *etcd_ca_certificate(const struct etcd_ca *ca);
 
 /* The certificates of the authorities of all keys in the bundle: what etcd and its clients have to trust. free()
  * *ret. */

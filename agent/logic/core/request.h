@@ -147,7 +147,5 @@ struct reply {
 
 /* Why the request failed, for people. */
 const char *reply_text(const struct reply *reply);
-/* "grant", "keepalive", ... */
-const char *action_name(enum action_kind kind);
 
 #endif

@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "conf/conf.h"
+#include "tests/lib/conf_string.h"
 #include "tests/unit/lib/conf/conf_dump.h"
 
 /* Returns text with each `from` replaced by `to`; frees text. */

@@ -12,9 +12,9 @@
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "conf/conf.h"
 #include "conf/option.h"
+#include "tests/lib/conf_string.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/lib/conf/conf_golden.h"
 
@@ -146,15 +146,11 @@ END_TEST
 START_TEST(the_size_of_a_file_is_limited)
 {
 	CLEANUP(freep) char *text = xmalloc(CONF_FILE_MAX + 2);
-	struct conf *conf = NULL;
 
 	memset(text, '\n', CONF_FILE_MAX + 1);
 	text[CONF_FILE_MAX + 1] = '\0';
 	ck_assert_int_eq(loaded(text), -EMSGSIZE);
 	expect_problem(0, "is larger than 65536 bytes");
-	ck_assert_int_eq(
-		conf_parse_string(&conf, text, CONF_FILE_MAX + 1, "text", &problems), -EINVAL);
-	ck_assert_ptr_null(conf);
 	text[CONF_FILE_MAX] = '\0';
 	ck_assert_int_eq(loaded(text), 0);
 }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "conf/option.h"
+#include "tests/lib/conf_string.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/lib/conf/conf_golden.h"
 

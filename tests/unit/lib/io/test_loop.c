@@ -192,7 +192,8 @@ END_TEST
 
 static void on_slow(void *arg UNUSED)
 {
-	usec_t end = clock_boot() + 15 * USEC_PER_MSEC, work = clock_thread() + 2 * USEC_PER_MSEC;
+	const usec_t end = clock_boot() + loop_stall(loop).longest + 15 * USEC_PER_MSEC;
+	const usec_t work = clock_thread() + 2 * USEC_PER_MSEC;
 
 	while (clock_boot() < end || clock_thread() < work)
 		;
@@ -211,9 +212,6 @@ START_TEST(the_longest_callback_is_known_by_name)
 	ck_assert_str_eq(stall.what, "slowpoke");
 	ck_assert_int_ge(stall.longest, 15 * USEC_PER_MSEC);
 	ck_assert_int_le(stall.at, clock_boot());
-	loop_stall_reset(loop);
-	ck_assert_int_eq(loop_stall(loop).longest, 0);
-	ck_assert_str_eq(loop_stall(loop).what, "");
 }
 END_TEST
 
@@ -236,7 +234,6 @@ START_TEST(a_callback_names_its_work_and_waiting_is_not_counted)
 	ck_assert_str_eq(stall.what, "waiting");
 	ck_assert_int_ge(stall.longest, 30 * USEC_PER_MSEC);
 	ck_assert_int_lt(stall.working, 15 * USEC_PER_MSEC);
-	loop_stall_reset(loop);
 	timer = loop_timer_new(loop, "slowpoke", on_slow, NULL);
 	loop_timer_after(timer, 0);
 	run();

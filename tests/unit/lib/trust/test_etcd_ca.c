@@ -29,6 +29,17 @@ static struct etcd_ca *copy_of(const unsigned char key[KDF_KEY_LEN])
 	return ca;
 }
 
+/* The caller frees the result. */
+static char *trusted_with(const unsigned char key[KDF_KEY_LEN])
+{
+	struct bundle bundle = {.id = (char[]){"c1"}};
+	char *pem = NULL;
+
+	memcpy(bundle.key, key, KDF_KEY_LEN);
+	ck_assert_int_eq(etcd_ca_trusted(&bundle, &pem, NULL), 0);
+	return pem;
+}
+
 static char *issued_by(const struct etcd_ca *ca)
 {
 	char *pair = NULL;
@@ -79,34 +90,30 @@ static int chain_error(const char *pem, const char *trusted)
 START_TEST(a_certificate_of_one_member_verifies_with_the_copy_of_another)
 {
 	struct etcd_ca *one = copy_of(key_a);
-	struct etcd_ca *two = copy_of(key_a);
-	struct etcd_ca *changed = copy_of(key_b);
+	CLEANUP(freep) char *another_copy = trusted_with(key_a);
+	CLEANUP(freep) char *changed = trusted_with(key_b);
 	char *pair = issued_by(one);
 
-	ck_assert_int_eq(chain_error(pair, etcd_ca_certificate(one)), X509_V_OK);
-	ck_assert_int_eq(chain_error(pair, etcd_ca_certificate(two)), X509_V_OK);
-	ck_assert_int_ne(chain_error(pair, etcd_ca_certificate(changed)), X509_V_OK);
+	ck_assert_int_eq(chain_error(pair, another_copy), X509_V_OK);
+	ck_assert_int_ne(chain_error(pair, changed), X509_V_OK);
 	secret_free(pair);
 	etcd_ca_free(one);
-	etcd_ca_free(two);
-	etcd_ca_free(changed);
 }
 END_TEST
 
 /* A later release has to derive the same key, or its etcd and that of an earlier one refuse each other. */
 START_TEST(the_key_never_changes)
 {
-	struct etcd_ca *ca = copy_of(key_a);
+	CLEANUP(freep) char *pem = trusted_with(key_a);
 	struct cert *cert = NULL;
 
-	ck_assert_int_eq(cert_parse(&cert, etcd_ca_certificate(ca), NULL), 0);
+	ck_assert_int_eq(cert_parse(&cert, pem, NULL), 0);
 	ck_assert_str_eq(cert->hash,
 		"sha256:c361edcceb5c570a652cacc015cc3efc3b276f0f2d277b4ad83066a59ef6114b");
 	ck_assert_str_eq(cert->subject, "collective etcd CA 00cfcce1");
 	ck_assert(cert->is_ca);
 	ck_assert_int_eq(cert->not_before, 0);
 	cert_free(cert);
-	etcd_ca_free(ca);
 }
 END_TEST
 

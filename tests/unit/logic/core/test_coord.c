@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/macros.h"
+#include "tests/lib/action_name.h"
 #include "tests/unit/logic/core/test_core.h"
 
 START_TEST(quorum_lasts_as_long_as_a_lease_would_from_the_sending_of_a_read)

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include "tests/lib/action_name.h"
 #include "tests/unit/logic/core/test_core.h"
 
 #include <stdio.h>

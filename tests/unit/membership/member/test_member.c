@@ -10,6 +10,7 @@
 #include "identity/identity.h"
 #include "member/etcdconf.h"
 #include "member/state.h"
+#include "tests/lib/conf_string.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 

@@ -31,10 +31,14 @@ static void make(int key, const char *member, const char *ca_file, const char *p
 	char *pair = NULL;
 
 	ck_assert_int_eq(etcd_ca_new(&ca, keys[key], "c1", NULL), 0);
-	if (ca_file)
-		ck_assert_int_eq(file_replace_unsynced(ca_file, etcd_ca_certificate(ca),
-					 strlen(etcd_ca_certificate(ca)), 0600, NULL),
-			0);
+	if (ca_file) {
+		struct bundle bundle = {.id = (char[]){"c1"}};
+		CLEANUP(freep) char *pem = NULL;
+
+		memcpy(bundle.key, keys[key], KDF_KEY_LEN);
+		ck_assert_int_eq(etcd_ca_trusted(&bundle, &pem, NULL), 0);
+		ck_assert_int_eq(file_replace_unsynced(ca_file, pem, strlen(pem), 0600, NULL), 0);
+	}
 	if (pair_file) {
 		ck_assert_int_eq(etcd_ca_issue(ca, member, names, 2, NOW, &pair, NULL), 0);
 		ck_assert_int_eq(
