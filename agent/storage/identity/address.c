@@ -291,12 +291,18 @@ uint64_t address_survey_digest(const struct address_survey *s)
 	return sum;
 }
 
+const char *address_survey_lasting(const struct address_survey *s, const char *address)
+{
+	const struct local_address *given = survey_find(s, address);
+
+	return given ? lasting_of(s->all, s->n, given)->text : address;
+}
+
 char *address_lasting(const char *address)
 {
 	CLEANUP(address_survey_freep) struct address_survey *s = address_survey_new();
-	const struct local_address *given = survey_find(s, address);
 
-	return xstrdup(given ? lasting_of(s->all, s->n, given)->text : address);
+	return xstrdup(address_survey_lasting(s, address));
 }
 
 /* False: it is no address, or one with a zone, which only this host understands. */
@@ -350,7 +356,8 @@ bool address_lacks_route(const char *address)
 }
 
 /* Begins the list with the source of the route to the endpoint. other: not if the endpoint is on this host. */
-static void add_route_to(struct address_list *list, const char *endpoint, bool other)
+static void add_route_to(
+	const struct address_survey *s, struct address_list *list, const char *endpoint, bool other)
 {
 	char from[INET6_ADDRSTRLEN];
 	struct url url;
@@ -358,23 +365,23 @@ static void add_route_to(struct address_list *list, const char *endpoint, bool o
 	if (url_parse(&url, endpoint) < 0 || route_source(url.host, from) != 0)
 		return;
 	if (!other || !text_eq(from, url.host))
-		list->at[list->n++] = other ? address_lasting(from) : xstrdup(from);
+		list->at[list->n++] = xstrdup(other ? address_survey_lasting(s, from) : from);
 }
 
-void address_list_init(struct address_list *list, const char *configured,
-	const char *const *endpoints, size_t n_endpoints)
+void address_survey_list(const struct address_survey *s, struct address_list *list,
+	const char *configured, const char *const *endpoints, size_t n_endpoints)
 {
-	CLEANUP(freep) struct local_address *all = NULL;
-	size_t n = local_addresses(&all);
+	const struct local_address *all = s->all;
+	const size_t n = s->n;
 
 	memset(list, 0, sizeof(*list));
 	if (configured)
 		address_add(list, configured);
 	for (size_t i = 0; i < n_endpoints && !list->n; i++)
-		add_route_to(list, endpoints[i], true);
+		add_route_to(s, list, endpoints[i], true);
 	list->guessed = !list->n;
 	for (size_t i = 0; i < n_endpoints && !list->n; i++)
-		add_route_to(list, endpoints[i], false);
+		add_route_to(s, list, endpoints[i], false);
 	/* Interfaces keep their order: a bridge for containers has a permanent address, but leads to no other server. */
 	for (size_t i = 0; i < n && !list->n; i++) {
 		if (all[i].tenure < TENURE_EXPIRING)
@@ -388,6 +395,14 @@ void address_list_init(struct address_list *list, const char *configured,
 	}
 	if (!list->n)
 		address_add(list, "127.0.0.1");
+}
+
+void address_list_init(struct address_list *list, const char *configured,
+	const char *const *endpoints, size_t n_endpoints)
+{
+	CLEANUP(address_survey_freep) struct address_survey *s = address_survey_new();
+
+	address_survey_list(s, list, configured, endpoints, n_endpoints);
 }
 
 void address_list_done(struct address_list *list)

@@ -42,6 +42,11 @@ void address_list_done(struct address_list *list);
 struct address_survey *address_survey_new(void);
 void address_survey_free(struct address_survey *survey);
 DEFINE_CLEANUP(struct address_survey *, address_survey_free)
+/* As address_list_init() and address_lasting(), for a decision that has to see the addresses of one moment. The latter may
+ * return `address` itself. */
+void address_survey_list(const struct address_survey *survey, struct address_list *list,
+	const char *configured, const char *const *endpoints, size_t n_endpoints);
+const char *address_survey_lasting(const struct address_survey *survey, const char *address);
 /* The interface that has the address, and the length of its prefix: "eth0/24". */
 const char *address_survey_place(const struct address_survey *survey, const char *address);
 /* The lasting address that replaces a temporary or deprecated one. */

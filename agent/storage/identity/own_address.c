@@ -148,14 +148,16 @@ static const char *find_first(const struct address_list *list, bool loopback)
 }
 
 /* Lists this server's addresses, beginning with the one that leads to etcd. */
-static void list_addresses(struct address_list *ret, const struct bundle *bundle)
+static void list_addresses(
+	struct address_list *ret, const struct address_survey *kernel, const struct bundle *bundle)
 {
 	size_t n = bundle ? bundle->endpoint_count : 0;
 
 	/* The route to a private etcd leads to no other server. */
 	if (n && bundle->own_etcd && text_starts(bundle->endpoints[0], "https://127."))
 		n = 0;
-	address_list_init(ret, NULL, n ? (const char *const *)bundle->endpoints : NULL, n);
+	address_survey_list(
+		kernel, ret, NULL, n ? (const char *const *)bundle->endpoints : NULL, n);
 }
 
 static void own_address_decide(const struct own_address *own, const struct runtime *rt,
@@ -172,7 +174,7 @@ static void own_address_decide(const struct own_address *own, const struct runti
 		.reached = e->reached,
 	};
 
-	list_addresses(&list, rt->identity->bundle);
+	list_addresses(&list, kernel, rt->identity->bundle);
 	/* After a join, etcd may still list a dead server that had this name. */
 	if (!e->private && (!own->joined || server_has(kernel, &list, e->former)))
 		f.home = e->former;
@@ -253,11 +255,12 @@ void own_address_update(const struct runtime *rt, const struct own_address_evide
 char *own_address_for_joiner(
 	const struct conf *conf, const char *reached, const struct addrinfo *named)
 {
-	CLEANUP(freep) char *lasting = address_lasting(reached);
+	CLEANUP(address_survey_freep) struct address_survey *kernel = address_survey_new();
+	const char *lasting = address_survey_lasting(kernel, reached);
 	CLEANUP(address_list_done) struct address_list list = {0};
 	const char *address = own_address_configured(conf);
 
-	address_list_init(&list, lasting, NULL, 0);
+	address_survey_list(kernel, &list, lasting, NULL, 0);
 	if (!address)
 		address = find_named(&list, named);
 	return xstrdup(address ? address : lasting);

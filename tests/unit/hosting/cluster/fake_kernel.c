@@ -29,8 +29,8 @@ static bool has(const char *address)
 	return false;
 }
 
-void address_list_init(struct address_list *list, const char *configured,
-	const char *const *endpoints UNUSED, size_t n_endpoints UNUSED)
+void address_survey_list(const struct address_survey *survey UNUSED, struct address_list *list,
+	const char *configured, const char *const *endpoints UNUSED, size_t n_endpoints UNUSED)
 {
 	*list = (struct address_list){.guessed = no_way};
 	if (configured)
@@ -41,15 +41,21 @@ void address_list_init(struct address_list *list, const char *configured,
 		list->at[list->n++] = xstrdup("127.0.0.1");
 }
 
+void address_list_init(struct address_list *list, const char *configured,
+	const char *const *endpoints, size_t n_endpoints)
+{
+	address_survey_list(NULL, list, configured, endpoints, n_endpoints);
+}
+
 void address_list_done(struct address_list *list)
 {
 	while (list->n)
 		free(list->at[--list->n]);
 }
 
-char *address_lasting(const char *address)
+const char *address_survey_lasting(const struct address_survey *survey UNUSED, const char *address)
 {
-	return xstrdup(text_eq(address, "fd00::7e") ? "fd00::1" : address);
+	return text_eq(address, "fd00::7e") ? "fd00::1" : address;
 }
 
 bool address_is_foreign(const char *address)
