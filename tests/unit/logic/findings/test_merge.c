@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "tests/lib/suite.h"
 
 static struct findings list, lines;
@@ -57,6 +58,19 @@ START_TEST(each_kind_is_one_line_with_public_names)
 }
 END_TEST
 
+/* This fails for a new or reworded row whose verb merge.c does not know. */
+START_TEST(each_verb_after_the_members_is_in_the_plural)
+{
+	const char *verb;
+
+	add((enum finding_id)_i, 1, 2, "a detail");
+	merge();
+	verb = text_after(lines.at[0].text, "2 members ");
+	if (verb && *verb != '(')
+		ck_assert_msg(verb[strcspn(verb, " ") - 1] != 's', "%s", lines.at[0].text);
+}
+END_TEST
+
 START_TEST(a_few_variants_stay_apart)
 {
 	add(FINDING_DISK_FULL, 1, 2, "/var");
@@ -89,6 +103,7 @@ static Suite *suite(void)
 	tcase_add_checked_fixture(t, NULL, teardown);
 	tcase_add_test(t, offline_members_are_one_line_whenever_they_went);
 	tcase_add_loop_test(t, each_kind_is_one_line_with_public_names, 0, 2 * FINDING_ROWS);
+	tcase_add_loop_test(t, each_verb_after_the_members_is_in_the_plural, 0, FINDING_ROWS);
 	tcase_add_test(t, a_few_variants_stay_apart);
 	tcase_add_test(t, findings_of_one_member_stay_apart);
 	suite_add_tcase(s, t);
