@@ -126,7 +126,7 @@ struct failover_view fagent_view(const struct fworld *f, int agent)
 	struct coord_fence fence;
 	struct failover_view view = {
 		.acting = fagent_acting(f, agent, &fence),
-		.live = coord_view_live(core),
+		.live = f->w->agents[agent].watching,
 		.paused = a->feed.pause.mod && f->mutation != FMUTATION_PAUSED,
 		.revision = f->mutation == FMUTATION_OLD_COPY ? INT64_MAX : a->copy_revision,
 		.serial = fagent_serial(f, agent),

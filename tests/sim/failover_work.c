@@ -297,14 +297,13 @@ static void count_down(struct fagent *a, struct batch *b)
 static void check_sending(struct fworld *f, int agent, const struct failover_action *action)
 {
 	const struct fagent *a = &f->agents[agent];
-	const struct coord *core = f->w->agents[agent].core;
 	const char *instance = f->w->agents[agent].instance;
 	struct coord_fence fence;
 	unsigned i;
 
 	if (!fagent_acting(f, agent, &fence))
 		world_fail(f->w, "%s sends moves without acting as the leader", instance);
-	if (!coord_view_live(core))
+	if (!f->w->agents[agent].watching)
 		world_fail(f->w, "%s sends moves without seeing", instance);
 	if (a->feed.pause.mod)
 		world_fail(f->w, "%s sends moves although they are paused", instance);

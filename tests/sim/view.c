@@ -81,9 +81,9 @@ void view_list(struct world *w, int agent)
 			deliver(w, agent, kv);
 	event.kind = COORD_VIEW_END;
 	event.revision = etcd_revision(w->etcd);
+	a->watching = true;
 	world_input(w, agent, &event);
 	a->next_change = etcd_changes(w->etcd);
-	a->watching = true;
 	a->deaf = false;
 	a->seen = event.revision;
 	a->listings++;
@@ -153,7 +153,7 @@ void view_watch(struct world *w, int agent)
 
 void view_lose(struct world *w, int agent)
 {
-	struct coord_event event = {.kind = COORD_VIEW_LOST};
+	struct coord_event event = {.kind = COORD_TICK};
 	struct agent *a = &w->agents[agent];
 
 	if (!a->watching)

@@ -49,7 +49,6 @@ struct coord {
 	uint64_t raft_term;
 	uint64_t read_term; /* of the last answered CONFIRM, at first the saved one */
 	struct roster_return back;
-	bool view_live;
 	bool abstains, stopping;
 	usec_t stop_deadline;
 	struct action notes[NOTES_MAX];
@@ -304,10 +303,6 @@ void coord_input(struct coord *c, usec_t now, const struct coord_event *event)
 		break;
 	case COORD_VIEW_END:
 		(void)roster_listing_end(c->roster, c->now, event->revision);
-		c->view_live = true;
-		break;
-	case COORD_VIEW_LOST:
-		c->view_live = false;
 		break;
 	case COORD_MEMBER:
 		(void)roster_update_record(c->roster, c->now, event->name, &event->record, 0);
@@ -403,11 +398,6 @@ bool coord_quorum(const struct coord *c, usec_t now)
 bool coord_done(const struct coord *c)
 {
 	return c->stopping && (leader_idle(&c->leader) || c->now >= c->stop_deadline);
-}
-
-bool coord_view_live(const struct coord *c)
-{
-	return c->view_live;
 }
 
 static void coord_why_not_write(const struct coord *c, usec_t now, struct coord_fence *ret)

@@ -67,8 +67,6 @@ enum coord_event_kind {
 	 * time. */
 	COORD_VIEW_BEGIN,
 	COORD_VIEW_END,
-	/* The watch has failed: the view may be out of date until the next listing is complete. */
-	COORD_VIEW_LOST,
 	COORD_MEMBER, /* name, record */
 	COORD_ACTIVE, /* name, key */
 	COORD_LEADER, /* key */
@@ -113,8 +111,6 @@ usec_t coord_lease_end(const struct coord *c, usec_t now);
 bool coord_quorum(const struct coord *c, usec_t now);
 /* After COORD_STOP: nothing is left to wait for. */
 bool coord_done(const struct coord *c);
-/* There was a complete listing, and the watch has not failed since. */
-bool coord_view_live(const struct coord *c);
 
 /* What writes to etcd have to compare. Every write of a member: members/<me> mod_revision ==
  * record_rev. Every write that only the leader may make, in addition: leader create_revision ==

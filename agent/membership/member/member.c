@@ -616,8 +616,7 @@ void member_leave(struct member *m)
 {
 	/* an empty registry, which may be out of date */
 	const struct coord_event events[] = {{.kind = COORD_VIEW_BEGIN},
-		{.kind = COORD_VIEW_END, .revision = replica_revision(member_replica(m))},
-		{.kind = COORD_VIEW_LOST}};
+		{.kind = COORD_VIEW_END, .revision = replica_revision(member_replica(m))}};
 
 	m->left = true;
 	for (size_t i = 0; i < ARRAY_SIZE(events); i++)

@@ -356,22 +356,6 @@ START_TEST(each_transition_is_reported_once_with_its_reason)
 }
 END_TEST
 
-START_TEST(a_broken_watch_is_reported_until_the_next_listing)
-{
-	struct rig r;
-
-	rig_start(&r, 0);
-	ck_assert(!coord_view_live(r.core));
-	rig_register(&r, 0);
-	ck_assert(coord_view_live(r.core));
-	rig_event(&r, COORD_VIEW_LOST);
-	ck_assert(!coord_view_live(r.core));
-	rig_view(&r, 40, 0);
-	ck_assert(coord_view_live(r.core));
-	rig_stop(&r);
-}
-END_TEST
-
 START_TEST(each_request_has_a_name_and_an_id_of_its_own)
 {
 	uint64_t seen[64] = {0};
@@ -433,7 +417,6 @@ TCase *core_coord_case(void)
 	tcase_add_test(tc, stopping_during_a_campaign_deletes_the_new_leader_key);
 	tcase_add_test(tc, writes_are_refused_without_quorum_and_say_so);
 	tcase_add_test(tc, each_transition_is_reported_once_with_its_reason);
-	tcase_add_test(tc, a_broken_watch_is_reported_until_the_next_listing);
 	tcase_add_test(tc, each_request_has_a_name_and_an_id_of_its_own);
 	tcase_add_test(tc, the_clock_may_stand_still_but_time_never_goes_back);
 	return tc;
