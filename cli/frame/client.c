@@ -111,20 +111,19 @@ int client_dial(const char *path, usec_t timeout)
 {
 	const struct timeval limit = {.tv_sec = timeout / USEC_PER_SEC};
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	CLEANUP(closep) int fd = -1;
-	int connected;
+	int fd, rc;
 
 	if (strlen(path) >= sizeof(address.sun_path))
 		return -ENAMETOOLONG;
 	memcpy(address.sun_path, path, strlen(path));
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	/* on Linux the send timeout also limits connect(), which waits while the agent's backlog is full */
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) < 0 ||
-		connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-		return -errno;
-	connected = fd;
-	fd = -1;
-	return connected;
+	if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+		connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
+		return fd;
+	rc = -errno;
+	closep(&fd);
+	return rc;
 }
 
 static int client_connect(struct client *c, struct err *err)
