@@ -54,8 +54,6 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 	CLEANUP(json_freep)
 	json *result = upload->preview ? restore_preview(upload->changes) : json_new_object();
 	bool drift = json_count(json_at(result, "changes")) > 0;
-	bool changed =
-		!upload->preview; /* an older agent does not say it, and writes all secrets again */
 	CLEANUP(freep) char *undo = restore_way_back(answer);
 	const char *status = NULL;
 	int64_t left_out = answer_count(answer, "left_out");
@@ -80,11 +78,10 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 			"effects", "kept", "deploy", "lost_secrets", "copy"};
 		struct rows rows;
 
-		(void)!json_bool(answer, "changed", &changed, NULL);
 		if (!upload->preview)
 			json_set_str(result, "status", status);
 		json_set_number(result, "left_out", left_out);
-		json_set_bool(result, "changed", changed);
+		json_set_bool(result, "changed", answer_is_set(answer, "changed"));
 		for (size_t i = 0; i < ARRAY_SIZE(copied); i++) {
 			if (json_at(answer, copied[i]))
 				json_set(result, copied[i], json_clone(json_at(answer, copied[i])));
@@ -171,7 +168,7 @@ static int restore_send_after_copy(
 	return status;
 }
 
-/* Asks if the restore would delete an object or a secret. *ret_preview stays NULL with an older agent. */
+/* Asks if the restore would delete an object or a secret. */
 static int restore_confirm(
 	struct restore_upload *upload, enum source source, const char *name, json **ret_preview)
 {
@@ -183,22 +180,16 @@ static int restore_confirm(
 	upload->preview = true;
 	status = restore_send(upload, source, name, &answer);
 	upload->preview = false;
-	if (status != CLI_OK && !upload->older)
+	if (status != CLI_OK)
 		return status;
-	if (status == CLI_OK) {
-		*ret_preview = restore_preview(upload->changes);
-		if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0 &&
-			!json_at(answer, "lost_secrets"))
-			return CLI_OK;
-		output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
-		restore_print_changes(terminal, *ret_preview, true);
-		restore_print_effects(terminal, answer, true);
-	}
-	output_line(terminal, "%s",
-		status == CLI_OK ? answer_text(*ret_preview, "status")
-				 : "Would delete everything that is not in the backup; the running "
-				   "collectived is too old to list it");
-	upload->older = false;
+	*ret_preview = restore_preview(upload->changes);
+	if (json_i64(*ret_preview, "deletes", &deletes, NULL) == 0 && deletes == 0 &&
+		!json_at(answer, "lost_secrets"))
+		return CLI_OK;
+	output_print_lines(upload->call->err, "", json_at(answer, "notes"), "");
+	restore_print_changes(terminal, *ret_preview, true);
+	restore_print_effects(terminal, answer, true);
+	output_line(terminal, "%s", answer_text(*ret_preview, "status"));
 	return ask_continue(upload->call, terminal) ? CLI_OK : CLI_FAILED;
 }
 
@@ -215,10 +206,6 @@ static int restore_run(
 	if (status == CLI_OK)
 		status = restore_send_after_copy(upload, source, name, ret_answer);
 	upload->deletes = NULL;
-	if (upload->older)
-		return command_failed(call,
-			"the running collectived is too old for --dry-run, --only, --keep-managers "
-			"and --config dumps: nothing was written; upgrade and restart it");
 	return status;
 }
 
@@ -244,7 +231,7 @@ static int restore_listed(struct restore_upload *upload, const char *name, json 
 	return status;
 }
 
-/* Waits until this member shows the result. An older agent names no revision, or does not know the step. */
+/* Waits until this member shows the result. */
 static int restore_await(struct call *call, const char *revision)
 {
 	CLEANUP(json_freep) json *answer = NULL;
@@ -255,7 +242,7 @@ static int restore_await(struct call *call, const char *revision)
 	json_set_str(request, "revision", revision);
 	if (command_answer(call, request, CLIENT_WRITE_TIMEOUT, &answer, &err) == 0)
 		err_set(&err, 0, "%s", answer_text(answer, "error"));
-	if (!*err.text || text_starts(err.text, "'step' must be"))
+	if (!*err.text)
 		return CLI_OK;
 	err_wrap(&err, 0, "the restore is complete, but this member may not show it yet");
 	return command_failed(call, err.text);

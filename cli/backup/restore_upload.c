@@ -119,17 +119,6 @@ static json *upload_mode(const struct restore_upload *u)
 	return mode;
 }
 
-static int upload_refused(struct restore_upload *u, const char *error)
-{
-	u->older = text_starts(error, "'mode': expected");
-	if (text_starts(error, "'step' must be"))
-		error = "the running collectived is too old to restore a snapshot: restart it";
-	if (text_starts(error, "'mode' must be"))
-		error = "the running collectived is too old, and would flatten the database with "
-			"this dump: nothing was written; upgrade and restart it";
-	return u->older ? CLI_FAILED : command_failed(u->call, error);
-}
-
 /* The first request; NULL: the error was printed. */
 static json *upload_first_step(struct restore_upload *u, const char *name)
 {
@@ -169,7 +158,6 @@ static int upload_begin(struct restore_upload *u)
 		json_wipe(u->requests);
 		u->requests = json_new_array();
 		json_add(u->requests, request);
-		u->accounts = true;
 		return CLI_OK;
 	}
 	if (command_answer(u->call, request, CLIENT_ANSWER_TIMEOUT, &answer, &err) < 0)
@@ -181,11 +169,10 @@ static int upload_begin(struct restore_upload *u)
 		return upload_begin(u);
 	}
 	if (json_text(json_at(answer, "error")))
-		return upload_refused(u, answer_text(answer, "error"));
+		return command_failed(u->call, answer_text(answer, "error"));
 	if (answer_needs(u->call, answer, "session", &session) != CLI_OK)
 		return CLI_FAILED;
 	u->session = xstrdup(session);
-	u->accounts = json_at(answer, "accounts") != NULL;
 	return CLI_OK;
 }
 
@@ -338,16 +325,8 @@ static int upload_add_all(
 static int upload_add_accounts(struct restore_upload *u)
 {
 	const struct restore_files *f = u->files;
-	int status;
+	int status = upload_add_all(u, "usergroup", f->usergroups, f->n_usergroups);
 
-	if (!u->accounts) {
-		if (f->n_users || f->n_usergroups || json_at(f->globals, DUMP_UUID))
-			output_line(u->call->err,
-				"users and the UUID are left out, because the running collectived "
-				"is too old: restart it, and restore again with --merge");
-		return CLI_OK;
-	}
-	status = upload_add_all(u, "usergroup", f->usergroups, f->n_usergroups);
 	return status == CLI_OK ? upload_add_all(u, "user", f->users, f->n_users) : status;
 }
 
@@ -408,7 +387,7 @@ static int upload_commit(struct restore_upload *u, json *request, int fd, json *
 		return CLI_OK;
 	}
 	restore_print_list(u->call, answer, "problems");
-	return upload_refused(u, text);
+	return command_failed(u->call, text);
 }
 
 int restore_upload_snapshot(struct restore_upload *u, const char *name, int fd, json **ret_answer)

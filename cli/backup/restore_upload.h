@@ -23,19 +23,16 @@ struct restore_upload {
 	bool may_refuse;  /* an answer with "problems" is returned, not printed */
 	/* For the nodes that have none in the backup, unless their candidates exclude it. NULL: they get none. */
 	const char *manager;
-	/* An agent before 0.4.0 refuses a request with any of these. */
 	bool preview, keep_managers;
 	const char *only;
 	const json *deletes; /* the number of deletions that was confirmed; NULL: any */
 	/* Set by restore_upload(). */
-	bool older;	  /* it has failed for that reason, and nothing was printed */
 	json *changes;	  /* of a preview */
 	json *answer;	  /* while it is read */
 	size_t unmanaged; /* nodes that did not get the manager because of their candidates */
 	json *requests;	  /* offline: so far */
 	char *password;	  /* is asked for once */
 	char *session;
-	bool accounts; /* the agent takes users and the UUID */
 	json *objects; /* of the next request */
 	size_t bytes;
 	size_t sent; /* objects */

@@ -36,7 +36,6 @@ void hardware_state_ask_agent(struct hardware_state *state)
 	free(TAKE(state->member));
 	f->agent = client_ask(state->call->socket, command_request("hardware"),
 			   CLIENT_ANSWER_TIMEOUT, &answer, NULL) == 0;
-	/* an agent of an earlier release has no such operation */
 	if (json_str(answer, "socket", &socket, NULL) == 0) {
 		free(state->socket);
 		state->socket = xstrdup(socket);

@@ -26,7 +26,6 @@
 #define UNIT		"/confluent.service"
 #define WORKING		"working"
 #define WORKING_TIMEOUT (CLIENT_ANSWER_TIMEOUT / 2) /* so short that it is not extended itself */
-#define OLD_EXTENSIONS	5 /* so a write gets an hour from an agent that does not know `working` */
 #define POLL_MAX	(3600 * USEC_PER_SEC)
 
 /* Receives many frames at once. `at` is the position of the next frame in `in`: moving the rest to the beginning
@@ -39,8 +38,7 @@ struct client {
 	int version;  /* of the protocol, in the greeting */
 	bool any_version;
 	bool greeted, exact, with_revision;
-	bool silent;	     /* it shows no progress */
-	unsigned extensions; /* see OLD_EXTENSIONS */
+	bool silent; /* it shows no progress */
 	struct buf in;
 	size_t at;
 };
@@ -161,7 +159,7 @@ static json *client_ask_working(const struct client *c, usec_t timeout)
 	return client_ask(c->socket, request, timeout, &answer, &err) < 0 ? NULL : answer;
 }
 
-/* The agent works on a request of this process. Release 0.3.0 does not say. */
+/* The agent works on a request of this process. */
 static bool client_is_served(const json *answer)
 {
 	bool yours = false;
@@ -179,9 +177,6 @@ static bool client_agent_works(struct client *c)
 		answer = client_ask_working(c, WORKING_TIMEOUT);
 	if (!answer)
 		return false;
-	/* release 0.2.0 can't say so, and its restore or rescue may take that long */
-	if (json_at(answer, "error"))
-		return c->timeout >= CLIENT_WRITE_TIMEOUT && c->extensions++ < OLD_EXTENSIONS;
 	if (json_bool(answer, "loading", &loading, NULL) < 0 ||
 		json_bool(answer, "writing", &writing, NULL) < 0)
 		return false;

@@ -60,9 +60,9 @@ bool client_has_other_version(const struct client *c);
  * parameters, which may be NULL, and wipes them. If on_frame returns anything but 0, that is returned. */
 int client_request(struct client *c, const char *operation, const char *path, json *parameters,
 	client_frame_fn *on_frame, void *arg, json **ret_done, struct err *err) MUST_CHECK;
-/* Asks that answers to changes name only what was really changed. An agent of release 0.3.0 ignores it. */
+/* Asks that answers to changes name only what was really changed. */
 void client_set_exact(struct client *c, bool exact);
-/* Asks that they begin with a frame {"revision":…}. An agent before 0.6.0 ignores it. */
+/* Asks that they begin with a frame {"revision":…}. */
 void client_set_with_revision(struct client *c, bool with_revision);
 /* True: the other end is confluent itself, not the agent. */
 bool client_is_confluent(const struct client *c);

@@ -450,9 +450,6 @@ const char *client_remedy(const char *text)
 			" (the group in api.read_group may only read)"},
 		{"Collective does not have quorum", " (a majority of etcd's voters is unreachable: "
 						    "collective status shows which are down)"},
-		{"'assign' " ENVELOPE_NO_OPERATION,
-			" (the running collectived is older than this command: restart "
-			"collectived, or use collective claim)"},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)

@@ -98,7 +98,7 @@ const char *answer_shown(const json *answer, const char *name);
 int64_t answer_count(const json *answer, const char *name);
 /* A boolean in an answer; false if there is none. */
 bool answer_is_set(const json *answer, const char *name);
-/* Of a successful change: false only if the agent says so, which one of release 0.3.0 never does. */
+/* Of a successful change: false only if the agent says so. */
 bool answer_changed(const json *answer);
 /* For a text that must be there. CLI_FAILED: it is not, and an error was printed. */
 int answer_needs(struct call *call, const json *answer, const char *name, const char **ret);

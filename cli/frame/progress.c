@@ -25,9 +25,8 @@ static struct {
 	char reported[TEXT_MAX]; /* by the answer or the command */
 	char working[TEXT_MAX];	 /* by the agent as a whole */
 	bool visible;
-	bool stays;	/* see progress_report() */
-	bool old_agent; /* it does not know `working` */
-	bool ordered;	/* SIGINT is caught */
+	bool stays;   /* see progress_report() */
+	bool ordered; /* SIGINT is caught */
 } line;
 
 static usec_t progress_now(void)
@@ -123,7 +122,7 @@ bool progress_tick(void)
 {
 	usec_t now = progress_now();
 
-	if (progress_is_due(now) && !line.old_agent && now - line.asked_at >= ASK_PERIOD)
+	if (progress_is_due(now) && now - line.asked_at >= ASK_PERIOD)
 		return true;
 	progress_draw(now);
 	return false;
@@ -135,7 +134,6 @@ void progress_working(const json *answer, bool writes)
 	int64_t done, all;
 
 	line.asked_at = progress_now();
-	line.old_agent = answer && json_at(answer, "error");
 	*line.working = '\0';
 	if (answer && writes && json_i64(answer, "done", &done, NULL) == 0 &&
 		json_i64(answer, "all", &all, NULL) == 0 && all > 0)

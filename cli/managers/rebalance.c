@@ -33,7 +33,7 @@ static int rebalance_on_frame(const json *frame, void *arg)
 	return progress_order_on_frame(frame, rows->call->out);
 }
 
-/* With a noderange the operation has another name, because an older agent would ignore that argument. */
+/* With a noderange the operation has another name. */
 static json *rebalance_request(const struct call *call)
 {
 	bool assign = call_option(call, "unmanaged") != NULL;

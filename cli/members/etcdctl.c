@@ -52,12 +52,8 @@ static int etcdctl_access(const struct call *call, json **ret, struct err *err)
 	rc = client_ask(call->socket, command_request("etcd_access"), ASK_TIMEOUT, ret, &asked);
 	if (rc == -EACCES || rc == -EPERM)
 		return err_set(err, rc, "%s", asked.text);
-	if (rc == 0 && !strstr(answer_text(*ret, "error"), ENVELOPE_NO_OPERATION))
-		return 0;
 	if (rc == 0)
-		err_set(&asked, 0,
-			"the running collectived is older than this command: restart collectived");
-	json_wipe(TAKE(*ret));
+		return 0;
 	if (etcdctl_read(call, ret, NULL) == 0 && *ret)
 		return 0;
 	return err_set(err, -ENOENT, "%s; or specify the configuration file with --config FILE",

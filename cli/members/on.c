@@ -111,10 +111,6 @@ static int on_here(struct call *call, const char *folder)
 
 	if (!file_exists(folder))
 		return on_no_sockets(call, folder);
-	if (!file_exists(socket))
-		return command_failed(call,
-			"the agent has no socket for --here (the running collectived is older than "
-			"this command: restart collectived)");
 	setenv("CONFLUENT_HOST", socket, 1);
 	return command_exec(call, call->args);
 }

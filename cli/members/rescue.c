@@ -57,12 +57,6 @@ static int rescue_ask(struct call *call, json *request, json **ret_answer)
 	return rc < 0 ? command_failed(call, err.text) : CLI_OK;
 }
 
-/* An agent that does not send "verified" has no unverified revisions. */
-static bool rescue_is_verified(const json *row)
-{
-	return !json_at(row, "verified") || answer_is_set(row, "verified");
-}
-
 /* ---- the snapshots ---- */
 
 static const char *rescue_short_name(const char *file)
@@ -76,9 +70,7 @@ static void rescue_print_snapshot(FILE *out, const json *row)
 	CLEANUP(freep) char *age = NULL;
 	const char *refusal = answer_text(row, "refusal");
 	double at = 0, size = 0, now = (double)time(NULL);
-	const char *contents = !json_at(row, "revision")       ? "" /* an agent of release 0.2.0 */
-			       : answer_count(row, "revision") ? ", revision "
-							       : ", empty or damaged";
+	const char *contents = answer_count(row, "revision") ? ", revision " : ", empty or damaged";
 
 	if (json_number(row, "at", &at, NULL) == 0 && at <= now)
 		age = xasprintf("%s old", format_duration(MAX(now - at, 1), shown));
@@ -187,7 +179,7 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 			*refusal ? "refuses to answer: " : "does not answer", refusal);
 		return;
 	}
-	if (answer_is_set(row, "disk_busy") && !rescue_is_verified(row)) {
+	if (answer_is_set(row, "disk_busy")) {
 		output_line(out, "    %-16s %-8s answers, but has not read its disk yet",
 			answer_text(row, "name"), answer_text(row, "role"));
 		return;
@@ -197,9 +189,7 @@ static void rescue_print_member(FILE *out, const json *row, bool own)
 			 : xstrdup("has not had quorum since it started");
 	output_line(out, "    %-16s %-8s %s%s, %s%s", answer_text(row, "name"),
 		answer_text(row, "role"),
-		!data			  ? "has no database"
-		: rescue_is_verified(row) ? "has the database up to revision "
-					  : "reports the unverified revision ",
+		data ? "has the database up to revision " : "has no database",
 		data ? answer_text(row, "revision") : "", quorum, own ? " (this server)" : "");
 	if (answer_count(row, "file_revision") > revision)
 		output_line(out, DETAIL "has %s up to revision %s",
@@ -278,14 +268,9 @@ static char *rescue_advice(const struct call *call, const json *answer)
 			: call->count ? ", without --snapshot"
 				      : "",
 			file);
-	if (*unverified && answer_is_set(answer, "disk_busy"))
+	if (*unverified)
 		return xasprintf("%s may have newer data than %s, but its disk is busy: wait, and "
 				 "run the command again",
-			unverified, than);
-	if (*unverified)
-		return xasprintf(
-			"%s may have newer data than %s, but runs release 0.2.0, and its "
-			"etcd does not answer: upgrade it, so that its data can be compared",
 			unverified, than);
 	return NULL;
 }
@@ -302,13 +287,6 @@ static void rescue_print_caches(const struct call *call, const json *answer)
 			output_line(call->out,
 				"The cache of %s has later changes. It is saved there, and "
 				"collective show explains how to restore them.",
-				name);
-		else if (json_at(row, "verified") && !json_at(row, "cache") &&
-			 !json_at(row, "disk_busy"))
-			output_line(call->out,
-				"%s runs release 0.2.0, which does not save its cache. To keep the "
-				"cache, first run on that server: collective dump --without-quorum "
-				"FOLDER",
 				name);
 	}
 }

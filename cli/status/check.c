@@ -123,10 +123,6 @@ static int check_ask(struct call *call, int64_t seconds, json **ret, struct err 
 	if (rc < 0)
 		return rc;
 	error = json_text(json_at(*ret, "error"));
-	if (error && strstr(error, ENVELOPE_NO_OPERATION))
-		return err_set(err, -EOPNOTSUPP,
-			"the running collectived is too old for collective check: upgrade it, and "
-			"run systemctl restart collectived");
 	if (error || !json_is_array(json_at(*ret, "tests")))
 		return err_set(err, -EREMOTEIO, "%s",
 			error ? error : "unexpected answer from collectived");

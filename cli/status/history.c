@@ -1,6 +1,6 @@
 /*
- * collective history: prints one line for each entry, the oldest first. It applies the filters itself, so they also work
- * with agents of earlier releases. With --changes the agent does, because a noderange needs the database.
+ * collective history: prints one line for each entry, the oldest first. It applies the filters itself.
+ * With --changes the agent does, because a noderange needs the database.
  *
  *     2026-11-22 07:50:36  rev  812  leader    mgt1 -> mgt2: the lease of mgt1 ended
  *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone

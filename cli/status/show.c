@@ -187,10 +187,6 @@ static void show_managers_notes(FILE *err, const json *answer)
 
 	json_foreach (it, json_at(answer, "drains"))
 		note_drain(err, it);
-	if (json_get(answer, "repeat_enable"))
-		output_line(err,
-			"confluent on this server was set up by version 0.2.0: repeat 'collective "
-			"hardware enable' to get deployment, discovery and the web interface");
 }
 
 /* ---- members, and the whole answer ---- */
@@ -523,14 +519,9 @@ static int show_check(struct call *call)
 	const char *error;
 	int rc = client_ask(call->socket, command_request("status"), CHECK_TIMEOUT, &answer, &err);
 
-	/* the package may have been upgraded under an agent of release 0.2.0 */
-	if (rc >= 0 && !json_text(json_at(answer, "health"))) {
-		json_free(TAKE(answer));
-		rc = client_ask(call->socket, show_request(call), CHECK_TIMEOUT, &answer, &err);
-	}
 	error = rc < 0 ? err.text : json_text(json_at(answer, "error"));
 	if (!error && !json_text(json_at(answer, "health")))
-		error = "the running collectived is older than this command: restart collectived";
+		error = "unexpected answer from collectived";
 	return show_attention_check(call->out, answer, error);
 }
 

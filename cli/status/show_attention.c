@@ -27,13 +27,10 @@ static bool is_shown_elsewhere(const json *row)
 	return false;
 }
 
-/* An agent of release 0.2.0 names no member. */
 static bool is_the_note(const json *row, const json *answer)
 {
-	const char *member = answer_text(row, "member");
-
 	return text_eq(answer_text(row, "about"), "trouble") &&
-	       (!*member || text_eq(member, answer_text(answer, "name")));
+	       text_eq(answer_text(row, "member"), answer_text(answer, "name"));
 }
 
 #define UNTIL_MAX (DATE_MAX + 8)

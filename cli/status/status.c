@@ -30,14 +30,8 @@
 /* What the note on cached data takes on a screen of 80 columns. */
 #define STALE_LINES 2
 
-static bool status_is_unsupported(const json *answer)
-{
-	return strstr(answer_text(answer, "error"), ENVELOPE_NO_OPERATION);
-}
-
-/* As command_answer(), but an error in the answer is -EREMOTEIO. instead: a command that older agents have. */
-static int status_ask(struct call *call, json *request, usec_t timeout, const char *instead,
-	json **ret, struct err *err)
+/* As command_answer(), but an error in the answer is -EREMOTEIO. */
+static int status_ask(struct call *call, json *request, usec_t timeout, json **ret, struct err *err)
 {
 	const char *error;
 	int rc;
@@ -48,11 +42,6 @@ static int status_ask(struct call *call, json *request, usec_t timeout, const ch
 	if (rc < 0)
 		return rc;
 	error = json_text(json_at(*ret, "error"));
-	if (status_is_unsupported(*ret))
-		return err_set(err, -EREMOTEIO,
-			"the running collectived is older than this command: run systemctl restart "
-			"collectived, or use %s",
-			instead);
 	return error ? err_set(err, -EREMOTEIO, "%s", error) : 0;
 }
 
@@ -83,8 +72,7 @@ static int status_can_stop(struct call *call)
 	json_set(request, "members", TAKE(members));
 	if (call_option(call, "force"))
 		json_set_bool(request, "force", true);
-	if (status_ask(call, request, CLIENT_ANSWER_TIMEOUT, "collective plan --without MEMBER",
-		    &answer, &err) < 0)
+	if (status_ask(call, request, CLIENT_ANSWER_TIMEOUT, &answer, &err) < 0)
 		return command_failed(call, err.text);
 	if (json_bool(answer, "can_stop", &yes, &err) < 0) {
 		err_wrap(&err, 0, "unexpected answer from collectived");
@@ -171,8 +159,8 @@ static int status_get(struct call *call, bool fresh, json **answer, struct err *
 	json_free(TAKE(*answer));
 	if (fresh)
 		json_set_bool(request, "fresh", true);
-	return status_ask(call, request, fresh ? CLIENT_ANSWER_TIMEOUT : STATUS_TIMEOUT,
-		"collective show", answer, err);
+	return status_ask(
+		call, request, fresh ? CLIENT_ANSWER_TIMEOUT : STATUS_TIMEOUT, answer, err);
 }
 
 /* What --wait has last said at a terminal. */
@@ -220,7 +208,7 @@ static int status_wait(struct call *call, usec_t deadline, json **ret, struct er
 		int rc = status_get(call, fresh, ret, err);
 		bool missing = rc < 0 || status_missing(NULL, *ret, ignored);
 		/* An agent that stops, or restarts its membership, ends the requests that wait. */
-		bool interrupted = fresh && rc == -EREMOTEIO && !status_is_unsupported(*ret);
+		bool interrupted = fresh && rc == -EREMOTEIO;
 		bool again = missing && command_asks_again(interrupted ? 0 : rc, deadline);
 
 		if (!again && (fresh || rc < 0))

@@ -62,10 +62,6 @@ static void check_last_resort(
 	unsigned n = facts_candidates_from(&f->truth, node, of, keys);
 	int i;
 
-	if (f->released & 1U << h->by)
-		world_fail(f->w,
-			"node %u went to %s, which is drained, by an agent without a last resort",
-			node, name(f, to));
 	if (from >= 0 && from < f->w->count && facts_is_active(&f->truth, from) &&
 		known(f, from, h->seen))
 		world_fail(f->w, "node %u went from %s, which is there, to %s, which is drained",
@@ -300,7 +296,7 @@ static bool available(const struct fworld *f, int member)
 /* The leader uses drained members as the last resort. */
 static bool resorts(const struct fworld *f)
 {
-	return f->truth.leader.mod && !(f->released & 1U << f->truth.leader.value);
+	return f->truth.leader.mod;
 }
 
 /* The candidate to which the node should move from this manager, which is not available. */

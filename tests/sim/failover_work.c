@@ -73,10 +73,9 @@ static struct planner *planner_for(struct fworld *f, int agent)
 
 /* ---- plans ---- */
 
-/* An agent of release 0.1.0 never chooses a drained member. */
 static bool may_choose(const struct fworld *f, int agent, uint32_t member)
 {
-	bool resorts = !(f->released & 1U << agent) && f->mutation != FMUTATION_NO_RESORT;
+	bool resorts = f->mutation != FMUTATION_NO_RESORT;
 
 	return resorts || !f->agents[agent].feed.drain[member].mod ||
 	       f->mutation == FMUTATION_DRAINED;

@@ -148,11 +148,10 @@ struct fworld {
 	usec_t delay, hold_down;
 	usec_t admin_pause; /* longest time between two changes by administrators */
 	bool administered;
-	bool flaps;	   /* members come and go, quickly */
-	size_t fits;	   /* moves in a transaction */
-	bool passes_over;  /* outdated moves are skipped; else the batch ends before them */
-	bool gives_up;	   /* an agent that leads no more does not settle unknown outcomes */
-	unsigned released; /* agents of release 0.1.0, as bits: never choose drained members */
+	bool flaps;	  /* members come and go, quickly */
+	size_t fits;	  /* moves in a transaction */
+	bool passes_over; /* outdated moves are skipped; else the batch ends before them */
+	bool gives_up;	  /* an agent that leads no more does not settle unknown outcomes */
 	struct fnote *notes;
 	unsigned note_count, note_room;
 	struct batch **batches;

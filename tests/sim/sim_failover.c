@@ -66,11 +66,10 @@ static void populate(struct fworld *f)
 	f->gives_up = world_chance(w, 50);
 	f->flaps = world_chance(w, 30);
 	f->passes_over = world_chance(w, 50);
-	f->released = world_chance(w, 30) ? (unsigned)prng_below(&w->prng, 1U << w->count) : 0;
 	f->fits = world_chance(w, 30) ? FNODES_MAX : (size_t)world_random(w, 1, 12);
-	world_say(w, -1, "%u nodes, %u groups, delay %.1f s, hold-down %.0f s, released agents: %x",
-		f->nodes, f->groups, (double)f->delay / (double)USEC_PER_SEC,
-		(double)f->hold_down / (double)USEC_PER_SEC, f->released);
+	world_say(w, -1, "%u nodes, %u groups, delay %.1f s, hold-down %.0f s", f->nodes, f->groups,
+		(double)f->delay / (double)USEC_PER_SEC,
+		(double)f->hold_down / (double)USEC_PER_SEC);
 	admin_populate(f);
 }
 

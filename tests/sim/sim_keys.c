@@ -22,9 +22,6 @@
  * Consoles: they are closed when the grace has passed in which others could take the nodes, and not before. A confluent is killed
  * only if it or its bridge has a fault; in every fourth world no node is armed, and that fault has to last for PERMIT_HANG.
  * Leaving out any one reason to kill breaks one of these checks.
- *
- * In another fourth mgt1 waits as release 0.3.0 does, which hands a key out when its time is up. Only confluents fail
- * there, since nothing protects a member that such a one can't reach.
  */
 #include "config.h"
 
@@ -65,7 +62,6 @@ enum mutation {
 	MUTATION_TIMEOUT,
 	MUTATION_RETURN,
 	MUTATION_MUTED,
-	MUTATION_PATIENT,
 	MUTATION_GUARD,
 	MUTATION_REST,
 	MUTATION_DETOUR,
@@ -97,7 +93,6 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_TIMEOUT] = "a key is handed out when the barrier's time is up",
 	[MUTATION_RETURN] = "a member that returns serves as soon as its cache seems current",
 	[MUTATION_MUTED] = "an order not to serve is taken for carried out",
-	[MUTATION_PATIENT] = "a member of release 0.3.0 is expected to wait",
 	[MUTATION_GUARD] = "the guard ignores its deadline",
 	[MUTATION_REST] = "a slow confluent never rests",
 	[MUTATION_DETOUR] = "nobody is asked through etcd",
@@ -121,8 +116,6 @@ static const char *const mutations[MUTATION_COUNT] = {
 	[MUTATION_PENDING] = "only armed nodes give the guard its short deadline",
 	[MUTATION_REPORT] = "a confluent without a leader outlives the answer to a report",
 	[MUTATION_SPARE(PERMIT_KILL_ORPHAN)] = "a confluent without a bridge is not killed",
-	[MUTATION_SPARE(PERMIT_KILL_IMPATIENT)] =
-		"a confluent that is too late for release 0.3.0 is not killed",
 	[MUTATION_SPARE(PERMIT_KILL_UNJOINED)] = "a confluent that does not join is not killed",
 	[MUTATION_SPARE(PERMIT_KILL_AWAITED)] =
 		"a confluent that hangs while members wait is not killed",
@@ -250,7 +243,7 @@ struct world {
 	const struct runner_world *options;
 	struct tally *tally;
 	struct prng prng;
-	bool former, armed, racks, large;
+	bool armed, racks, large;
 	bool watchdog; /* the confluents are of version 4 */
 	bool crowd;    /* the nodes before INSTALLER ask for keys all the time */
 	int n;	       /* members */
@@ -348,7 +341,7 @@ static void confluent_end(struct world *w, struct server *s, const char *why)
 
 static void confluent_kill(struct world *w, struct server *s, const char *why)
 {
-	bool faulty = w->now < s->faulty_at + (w->former ? TTL : 3 * S);
+	bool faulty = w->now < s->faulty_at + 3 * S;
 
 	if (s->confluent.state != ABSENT &&
 		(!faulty || (!w->armed && w->now < s->sound_at + PERMIT_HANG - 3 * S)))
@@ -547,8 +540,7 @@ static int64_t agent_needed(const struct server *s)
 static void agent_asked(
 	struct world *w, struct server *s, int64_t revision, unsigned nodes, enum asker asker)
 {
-	if (revision <= agent_confirmed(s) && asker != ASKER_IMPATIENT &&
-		s->permit.sm.state != PERMIT_ORPHANED)
+	if (revision <= agent_confirmed(s) && s->permit.sm.state != PERMIT_ORPHANED)
 		return;
 	for (int i = 0; i < NODES; i++) {
 		if (!(nodes & 1U << i))
@@ -557,8 +549,7 @@ static void agent_asked(
 			s->demands[i].high ? MIN(s->demands[i].low, revision) : revision;
 		s->demands[i].high = MAX(s->demands[i].high, revision);
 	}
-	if ((asker == ASKER_IMPATIENT && broken(w, MUTATION_PATIENT)) ||
-		(asker == ASKER_REPORT && broken(w, MUTATION_REPORT)))
+	if (asker == ASKER_REPORT && broken(w, MUTATION_REPORT))
 		asker = ASKER_PATIENT;
 	permit_asked(&s->permit, revision, asker, w->now);
 }
@@ -729,11 +720,8 @@ static void question_step(
 			.revision = q->member->asked, .begun = w->now, .local = true};
 		q->wait.narrow = q->nodes;
 		rounds_add(&to->rounds, &q->wait);
-		if (w->former && from == w->servers)
-			agent_asked(w, to, q->wait.revision, q->nodes, ASKER_IMPATIENT);
-		else
-			agent_asked(w, to, q->wait.revision, q->nodes,
-				q->report ? ASKER_REPORT : ASKER_PATIENT);
+		agent_asked(w, to, q->wait.revision, q->nodes,
+			q->report ? ASKER_REPORT : ASKER_PATIENT);
 	} else if (q->state >= CONFIRMED) {
 		rounds_answered(q->member, q->state == CONFIRMED, w->now);
 		q->state = CLOSED;
@@ -761,7 +749,7 @@ static void detour_step(struct world *w, struct server *s)
 	int64_t has;
 	struct rounds_member *m;
 
-	if (suffers(w, s, NO_ETCD) || broken(w, MUTATION_DETOUR) || w->former)
+	if (suffers(w, s, NO_ETCD) || broken(w, MUTATION_DETOUR))
 		return;
 	list_foreach (m, &s->rounds.members, link) {
 		const struct server *other = &w->servers[index_of(m)];
@@ -850,8 +838,7 @@ static void wait_end(
 	}
 	if (request->report && complete)
 		report_answer(w, &w->nodes[request->node]);
-	if (!request->report &&
-		(complete || broken(w, MUTATION_TIMEOUT) || (w->former && s == w->servers)))
+	if (!request->report && (complete || broken(w, MUTATION_TIMEOUT)))
 		key_hand_out(w, s, request);
 }
 
@@ -901,7 +888,6 @@ static void barrier_step(struct world *w, struct server *s)
 	struct rounds_action action;
 	enum rounds_step step;
 	const usec_t linger = broken(w, MUTATION_LINGER) ? 0 : permit_mute_time(NODES) + STEP;
-	const bool former = w->former && s == w->servers;
 	unsigned n = 0;
 
 	/* The other members of a large world ask nobody, and their lists would take most of the time. */
@@ -915,15 +901,6 @@ static void barrier_step(struct world *w, struct server *s)
 	}
 	rounds_set_members(&s->rounds, active, n);
 	detour_step(w, s);
-	/* Release 0.3.0 asks the others without waiting for its own confluent. */
-	for (int i = 1; former && i < w->n; i++) {
-		const struct rounds_wait *wait;
-
-		list_foreach (wait, &s->rounds.waits, link) {
-			if (!wait->local && wait->begun == w->now)
-				agent_asked(w, &w->servers[i], wait->revision, 0, ASKER_IMPATIENT);
-		}
-	}
 	s->rounds.narrow = agent_needed(s);
 	while ((step = rounds_next(&s->rounds, agent_confirmed(s), w->now, &action)) !=
 		ROUNDS_IDLE) {
@@ -947,12 +924,11 @@ static void barrier_step(struct world *w, struct server *s)
 static void request_begin_wait(struct world *w, struct server *s, struct request *request)
 {
 	CLEANUP(bitset_done) struct bitset servers = BITSET_INIT;
-	const bool former = w->former && s == w->servers;
 	uint32_t member;
 	size_t n = 0;
 
 	request->wait.begun = w->now;
-	request->wait.narrow = !former;
+	request->wait.narrow = true;
 	request->wait.servers = NULL;
 	if (servers_of(s->servers, s->cache.db, node_names[request->node], &servers) &&
 		!broken(w, MUTATION_EVERYBODY))
@@ -963,8 +939,7 @@ static void request_begin_wait(struct world *w, struct server *s, struct request
 	if (!broken(w, MUTATION_REOPEN))
 		rounds_reopen(&s->rounds, &request->wait);
 	rounds_add(&s->rounds, &request->wait);
-	agent_asked(w, s, request->wait.revision, former ? 0 : 1U << request->node,
-		former ? ASKER_IMPATIENT : ASKER_SELF);
+	agent_asked(w, s, request->wait.revision, 1U << request->node, ASKER_SELF);
 	w->waits++;
 }
 
@@ -1255,7 +1230,7 @@ static void nodes_step(struct world *w)
 			nodedeploy(w, i);
 		key_request_step(w, &w->nodes[i].key_request, true);
 	}
-	for (int i = INSTALLER; i < NODES && !w->former; i++)
+	for (int i = INSTALLER; i < NODES; i++)
 		installer_step(w, &w->nodes[i]);
 }
 
@@ -1275,7 +1250,7 @@ static void fault_begin(struct world *w, enum fault below, usec_t until)
 {
 	const int first = w->large ? 2 : 0;
 	struct server *s = w->servers + first + prng_below(&w->prng, (uint64_t)(w->n - first));
-	enum fault fault = (enum fault)prng_below(&w->prng, w->former ? NO_CHANNEL : below);
+	enum fault fault = (enum fault)prng_below(&w->prng, below);
 
 	trace(w, s, faults[fault], until / MS);
 	if (fault == BRIDGE_DOWN && w->now > s->faulty_at + STEP && prng_below(&w->prng, 2))
@@ -1463,7 +1438,6 @@ static bool run(const struct runner_world *options, char violation[RUNNER_VIOLAT
 	struct world w = {.options = options,
 		.tally = arg,
 		.prng = {options->seed},
-		.former = kind == 0,
 		.armed = kind != 1,
 		.racks = kind == 3,
 		.large = large,

@@ -39,7 +39,7 @@ static const char *const shown[] = {"attribute", "collective.manager",
 
 bool audit_is_confluent(const struct api_peer *peer, const json *message)
 {
-	/* A bridge of release 0.3.0 does not say so, and a newer one may write before the agent has connected to it. */
+	/* The bridge says so itself, because it may write before the agent has connected to it. */
 	return peer->access == API_FULL && !*peer->origin &&
 	       (peer->bridge || text_eq(json_text(json_get(message, "for")), "confluent"));
 }

@@ -33,7 +33,7 @@ struct audit_limit {
 void audit_request(struct api_request *req, int code, const char *error);
 /* Logs that the peer may not send this message. message NULL: it may not even connect. */
 void audit_forbidden(struct api_server *server, const struct api_peer *peer, const json *message);
-/* Logs a change that goes to confluent unchanged: within a console, or from a member that logs none itself. */
+/* Logs a change that goes to confluent unchanged, within a console. */
 void audit_passed(const char *user, const char *client, const struct frame *frame);
 /* True: the bridge has sent the message for confluent, which does not pass on who has asked it. */
 bool audit_is_confluent(const struct api_peer *peer, const json *message);

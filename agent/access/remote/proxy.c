@@ -302,7 +302,6 @@ static void proxy_open(struct proxy *t)
 	struct err err = {""};
 	json *subject = subject_new(SERVICE_AGENT, t->peer.name, t->peer.access == API_FULL);
 
-	/* A member before 0.4.0 would let this client read everything. Without "uid" it refuses the stream. */
 	json_set_number(subject, t->peer.access == API_ROLE ? "role_uid" : "uid", t->peer.uid);
 	if (t->peer.login.named) {
 		json_set_str(subject, "user", t->peer.user);

@@ -8,7 +8,6 @@ enum asker {
 	ASKER_SELF,
 	ASKER_PATIENT, /* another member, whose own confluent works */
 	ASKER_REPORT, /* the same for a node's report, which is answered after REPORT_ANSWER in any case */
-	ASKER_IMPATIENT, /* a member of release 0.3.0, which hands the key out after member.ttl in any case */
 };
 
 #endif

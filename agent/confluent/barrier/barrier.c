@@ -130,6 +130,7 @@ static void question_ask(struct barrier *b, struct rounds_member *member)
 	json_set_str(subject, "service",
 		b->config.kind == BARRIER_PACE ? SERVICE_PACE : SERVICE_BARRIER);
 	json_set_i64(subject, "revision", member->asked);
+	/* Release 0.8.0 needs this. */
 	json_set_bool(subject, "patient", true);
 	if (b->config.kind == BARRIER_POLL)
 		json_set_bool(subject, "poll", true);
@@ -384,13 +385,6 @@ static void answer_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 	barrier_forget(arg);
 }
 
-static enum asker answer_asker(const json *subject)
-{
-	if (!json_get(subject, "patient"))
-		return ASKER_IMPATIENT;
-	return json_get(subject, "report") ? ASKER_REPORT : ASKER_PATIENT;
-}
-
 int barrier_accept(
 	struct barrier *barrier, struct link_stream *stream, const json *subject, struct err *err)
 {
@@ -409,8 +403,9 @@ int barrier_accept(
 	wait->stream = stream;
 	wait->wait.local = true;
 	if (barrier->config.asked)
-		barrier->config.asked(
-			revision, wait->needs, answer_asker(subject), barrier->config.arg);
+		barrier->config.asked(revision, wait->needs,
+			json_get(subject, "report") ? ASKER_REPORT : ASKER_PATIENT,
+			barrier->config.arg);
 	link_stream_take(stream, &ops, wait);
 	return 0;
 }

@@ -21,9 +21,9 @@
  *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}
  *
  * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision. "report":true stands
- * for ASKER_REPORT, and "poll":true for BARRIER_POLL, which releases before 0.6.0 take for an ordinary question.
+ * for ASKER_REPORT, and "poll":true for BARRIER_POLL.
  *
- * The only bytes of the stream are the result of barrier_config.withheld, in decimal. Releases before 0.6.0 send none.
+ * The only bytes of the stream are the result of barrier_config.withheld, in decimal.
  *
  * A member that can't be reached is asked again while it is active, and answers through etcd (barrier/MEMBER). One whose
  * release lacks the service has no confluent that follows it, and counts as done. A member whose confluent is slow or hangs

@@ -2,8 +2,7 @@
  * Finds confluent's folder of logs: hardware.logs if that is set, and else `logdirectory` of confluent's service.cfg.
  * The options are copied on the loop, and the file is read on a thread.
  *
- * Beside `logdirectory`, the default folder counts too. It has the logs from before that setting, and a confluent that got
- * its database from a bridge of 0.5.0 or earlier still writes there.
+ * Beside `logdirectory`, the default folder counts too. It has the logs from before that setting.
  */
 #ifndef CONSOLELOG_LOG_FOLDER_H
 #define CONSOLELOG_LOG_FOLDER_H

@@ -110,12 +110,7 @@ static void source_on_closed(int rc, const char *why, void *arg)
 	struct merge_source *s = arg;
 
 	s->stream = NULL;
-	if (rc == 0)
-		source_fail(s, CUT);
-	else if (strstr(why, LINK_NO_SERVICE))
-		source_fail(s, "its collectived is too old for collective console-log");
-	else
-		source_fail(s, why);
+	source_fail(s, rc == 0 ? CUT : why);
 }
 
 static void source_on_silence(void *arg)

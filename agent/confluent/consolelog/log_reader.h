@@ -6,7 +6,7 @@
  * A file that is damaged or refused causes a warning, and reading continues.
  *
  * The result is a stream of messages, one a line: a letter of enum log_message, a number, a blank and a text.
- * A log has the same id on all members that share its storage. Release 0.5.0 sends no ids, and ignores unknown letters.
+ * A log has the same id on all members that share its storage. Unknown letters are ignored.
  */
 #ifndef CONSOLELOG_LOG_READER_H
 #define CONSOLELOG_LOG_READER_H

@@ -203,24 +203,13 @@ static usec_t follow_wait_borrowed(void *self)
 		return 0;
 	if (!follow_is(f, BRIDGE_FOLLOWING))
 		return f->starting || follow_is(f, BRIDGE_ABSENT) ? PROGRAM_LOAD : 0;
-	if (f->facts.bridge.knows_borrow && f->facts.bridge.borrowed != f->borrow_serial)
+	if (f->facts.bridge.borrowed != f->borrow_serial)
 		return PROGRAM_LOAD;
 	if (!permit_is_leased(&f->permit, f->facts.now))
 		return 0;
 	json_foreach (name, f->borrowed)
 		wait = usec_max(wait, follow_node_wait(f, db, json_text(name), true));
 	return wait;
-}
-
-static int follow_check_borrowing(void *self, struct err *err)
-{
-	const struct follow *f = self;
-
-	if (follow_is(f, BRIDGE_UNREACHABLE) || f->facts.bridge.knows_borrow)
-		return 0;
-	return err_set(err, -EOPNOTSUPP,
-		"the running bridge is too old for --here; run: systemctl restart "
-		"collectived-bridge");
 }
 
 /* ---- the status ---- */
@@ -834,7 +823,7 @@ bool follow_may_still_serve(const struct follow *f, const struct roster_member *
 
 bool follow_bridge_is_outdated(const struct follow *f)
 {
-	return !follow_is(f, BRIDGE_UNREACHABLE) && !f->facts.bridge.holds_reports;
+	return !follow_is(f, BRIDGE_UNREACHABLE) && f->facts.bridge.too_old;
 }
 
 /* ---- each second ---- */
@@ -951,9 +940,7 @@ void follow_asked(struct follow *f, int64_t revision, const json *needs, enum as
 {
 	usec_t now = loop_now(f->supply.loop);
 
-	/* confluent may lose its leader before the question is answered, and release 0.3.0 would not ask again in time */
-	if (revision <= follow_applied(f) && asker != ASKER_IMPATIENT &&
-		f->permit.sm.state != PERMIT_ORPHANED)
+	if (revision <= follow_applied(f) && f->permit.sm.state != PERMIT_ORPHANED)
 		return;
 	if (needs) {
 		struct demand *d = xcalloc(1, sizeof(*d));
@@ -1067,7 +1054,6 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.wait = follow_wait,
 		.borrow = follow_borrow,
 		.wait_borrowed = follow_wait_borrowed,
-		.check_borrowing = follow_check_borrowing,
 		.info = follow_info,
 		.trouble = follow_trouble,
 		.starting = follow_starting,

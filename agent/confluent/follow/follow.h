@@ -60,7 +60,7 @@ void follow_asked(struct follow *follow, int64_t revision, const json *needs, en
 int64_t follow_progress(const struct follow *follow);
 /* The state of follow/permit.h, for `show -v`. */
 void follow_permit_info(const struct follow *follow, struct sm_info *ret);
-/* True: the running bridge is of a release before 0.6.0. */
+/* True: the running bridge is too old, and needs a restart. */
 bool follow_bridge_is_outdated(const struct follow *follow);
 /* True: the member has dropped out so recently that its confluent may not have stopped serving nodes yet. */
 bool follow_may_still_serve(const struct follow *follow, const struct roster_member *member);

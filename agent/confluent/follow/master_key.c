@@ -147,8 +147,7 @@ struct records {
 	int64_t oldest_revision;
 };
 
-/* A record that can't be opened counts as missing, so its member writes it again. Members of release 0.3.0 leave such
- * records if they change the collective key on their own. */
+/* A record that can't be opened counts as missing, so its member writes it again. */
 static void records_on_key(const struct store_kv *kv, void *arg)
 {
 	struct records *r = arg;

@@ -5,10 +5,6 @@
 
 #include "base/macros.h"
 
-/* A bridge older than 0.5.0 has a single deadline for serving nodes and for keeping consoles. So that its consoles outlast the
- * lease, the agent withdraws the right to serve this long before the lease ends, and sends the consoles' later deadline
- * instead. */
-#define EARLY (300 * USEC_PER_MSEC)
 /* A busy confluent may need this long before it starts to carry out an order. */
 #define REACTION (5 * USEC_PER_SEC)
 /* The agent checks at this interval whether the guard has accepted a deadline. */
@@ -157,8 +153,6 @@ void permit_asked(struct permit *p, int64_t revision, enum asker asker, usec_t n
 		awaited_add(&p->remote, revision, now);
 	if (asker == ASKER_REPORT)
 		awaited_add(&p->reports, revision, now);
-	if (asker == ASKER_IMPATIENT)
-		awaited_add(&p->impatient, revision, now);
 }
 
 void permit_silenced(struct permit *p)
@@ -227,7 +221,6 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 
 	awaited_confirm(&p->remote, MAX(p->confirmed, f->needed), f->now);
 	awaited_confirm(&p->reports, MAX(p->confirmed, f->needed), f->now);
-	awaited_confirm(&p->impatient, p->confirmed, f->now);
 	if (took != USEC_NEVER)
 		p->slow = took <= PERMIT_PROMPT ? 0 : p->slow + took;
 	/* The next wait began before this one ended. Their overlap is subtracted here, because it is added again when that wait
@@ -252,13 +245,6 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 }
 
 /* ---- kills ---- */
-
-/* True if a member of release 0.3.0 is about to stop waiting for this confluent. Such a member hands out the key regardless
- * after `ttl`, and may have spent half of that time on its previous question. */
-static bool permit_impatient_due(struct permit *p, const struct permit_facts *f)
-{
-	return permit_due(p, f, awaited_deadline(&p->impatient, (f->ttl - f->ttl / 10) / 2));
-}
 
 /* True if confluent has been silent for PERMIT_HANG, counted from `from` at the earliest. The count also restarts when the
  * agent regains its lease or wakes from a stall, because the whole server may have been frozen. It does not run while the
@@ -299,11 +285,6 @@ static bool permit_orphan_due(struct permit *p, const struct permit_facts *f UNU
 	return p->orphaned;
 }
 
-static bool permit_key_overdue(struct permit *p, const struct permit_facts *f)
-{
-	return confluent_is_busy(&f->bridge) && !p->restarted && permit_impatient_due(p, f);
-}
-
 static bool permit_join_overdue(struct permit *p, const struct permit_facts *f)
 {
 	return f->bridge.state == BRIDGE_WAITING && !p->restarted && !p->silenced &&
@@ -328,13 +309,8 @@ static bool permit_rest_overdue(struct permit *p, const struct permit_facts *f)
 
 const struct permit_kill_row permit_kills[PERMIT_KILLS] = {
 	[PERMIT_KILL_ORPHAN] = {"its bridge stayed away while members waited for it",
-		"the bridge has been silent for 30 s, a report has waited for 8 s, or a member of "
-		"release 0.3.0 is about to stop waiting",
+		"the bridge has been silent for 30 s, or a report has waited for 8 s",
 		permit_orphan_due},
-	[PERMIT_KILL_IMPATIENT] =
-		{"it lacked a node's key, which a member of release 0.3.0 hands out regardless",
-			"that member has waited for almost half of `member.ttl`",
-			permit_key_overdue},
 	[PERMIT_KILL_UNJOINED] = {"it did not join the bridge, and would have offered a node its "
 				  "installer again",
 		"a report has waited for 13 s, and the former bridge has not silenced confluent",
@@ -396,8 +372,7 @@ static bool permit_is_orphaned(struct permit *p, const struct permit_facts *f)
 {
 	if (f->bridge.state != BRIDGE_UNREACHABLE || !p->awaited.since || p->silenced)
 		return false;
-	return f->bridge_silence >= PERMIT_HANG || permit_impatient_due(p, f) ||
-	       permit_report_due(p, f);
+	return f->bridge_silence >= PERMIT_HANG || permit_report_due(p, f);
 }
 
 static int permit_next_starting(struct permit *p, const struct permit_facts *f)
@@ -476,7 +451,7 @@ static void permit_enter(struct permit *p, const struct permit_facts *f, int to)
 	if (to == PERMIT_ORPHANED) {
 		p->orphaned = true;
 		p->promised = p->awaited.last;
-		p->awaited = p->remote = p->reports = p->impatient = (struct permit_awaited){0};
+		p->awaited = p->remote = p->reports = (struct permit_awaited){0};
 	}
 	sm_move(&p->sm, to, f->now, "%s", sm_edge_reason(&p->sm, to));
 }
@@ -514,11 +489,6 @@ static void permit_grant(struct permit *p, const struct permit_facts *f)
 		allow->serving = true;
 	allow->answering = state != PERMIT_STARTING && state_has_consoles(state);
 	allow->until = f->lease_end;
-	if (allow->consoles && f->bridge.state != BRIDGE_UNREACHABLE && !f->bridge.knows_grace &&
-		permit_due(p, f, f->lease_end - EARLY)) {
-		allow->serving = false;
-		allow->until = allow->consoles_until;
-	}
 }
 
 /* Returns the time at which the guard kills a confluent that has not closed its consoles, or 0 if none can be open. */
@@ -538,8 +508,7 @@ static usec_t permit_close_by(const struct permit *p, const struct permit_facts 
 }
 
 /* Returns the time at which the guard kills a confluent that still serves nodes without a lease. Returns 0 if confluent has
- * stopped serving, if it knows of no pending or armed node of which this member is a candidate, or if the bridge is older than
- * 0.5.0. */
+ * stopped serving, or if it knows of no pending or armed node of which this member is a candidate. */
 static usec_t permit_mute_by(const struct permit *p, const struct permit_facts *f)
 {
 	const struct bridge_status *bridge = &f->bridge;
@@ -550,8 +519,7 @@ static usec_t permit_mute_by(const struct permit *p, const struct permit_facts *
 	const usec_t by = safe ? safe + permit_mute_time(f->nodes) : 0;
 
 	if (bridge->muted == p->allow.serial || bridge->state == BRIDGE_ABSENT || p->silenced ||
-		(confluent_runs(bridge) &&
-			(bridge->applied >= p->deployed || !bridge->knows_grace)))
+		(confluent_runs(bridge) && bridge->applied >= p->deployed))
 		return 0;
 	if (!last && !(p->allow.serving && confluent_runs(bridge)))
 		return 0;
@@ -613,7 +581,7 @@ static void permit_remember(struct permit *p, const struct permit_facts *f)
 /* Restarts all waits, so that another kill is due only if this one has had no effect. */
 static void permit_note_kill(struct permit *p, usec_t now)
 {
-	struct permit_awaited *const all[] = {&p->awaited, &p->remote, &p->reports, &p->impatient};
+	struct permit_awaited *const all[] = {&p->awaited, &p->remote, &p->reports};
 
 	p->killed_at = now;
 	for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
@@ -637,7 +605,7 @@ static void permit_assert(const struct permit *p, const struct permit_facts *f)
 	assert(p->kill != PERMIT_KILL_ORPHAN || p->sm.state == PERMIT_ORPHANED);
 	/* Only the watchdog kills a confluent for which nobody waits. */
 	assert(!p->kill || p->kill == PERMIT_KILL_WATCHDOG || p->orphaned || p->remote.since ||
-		p->reports.since || p->impatient.since);
+		p->reports.since);
 	assert(!p->muted || p->refused);
 	assert(p->wakeup > f->now);
 }

@@ -104,7 +104,6 @@ struct permit_awaited {
 enum permit_kill {
 	PERMIT_KILL_NONE,
 	PERMIT_KILL_ORPHAN,
-	PERMIT_KILL_IMPATIENT,
 	PERMIT_KILL_UNJOINED,
 	PERMIT_KILL_AWAITED,
 	PERMIT_KILL_WATCHDOG,
@@ -122,7 +121,7 @@ struct permit {
 
 	usec_t lease_end, leased_at; /* of the lease under which the view was last current */
 	/* What all askers wait for, what other members do, and what those of two kinds do. */
-	struct permit_awaited awaited, remote, reports, impatient;
+	struct permit_awaited awaited, remote, reports;
 	int64_t deployed; /* confluent has no pending or armed node from this revision on; INT64_MAX: it is not known yet */
 	bool silenced; /* see struct bridge_status */
 	usec_t slow;   /* the sum of the waits since the last prompt one */

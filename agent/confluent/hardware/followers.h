@@ -1,9 +1,8 @@
 /*
- * struct followers: which other members have a confluent that follows them, and so has all nodes. Being able to
- * (core/features.h) is not enough, because a member of any release may feed its program.
+ * struct followers: which other members have a confluent that follows them, and so has all nodes. The others feed their program.
  *
- * Only such a member has `site` in its status record. It is missing until the member has first inspected its files, and
- * before 0.6.0 also while it is behind or can't read them. That is safe: what works for a fed member works for any.
+ * Only such a member has `site` in its status record. It is missing until the member has first inspected its files.
+ * That is safe: what works for a fed member works for any.
  *
  * A request asks once for each of its nodes, so each revision of a record is parsed only once.
  */

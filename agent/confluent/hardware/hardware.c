@@ -165,14 +165,6 @@ static usec_t hardware_on_wait_borrowed(void *arg)
 	return hardware->supply.wait_borrowed(hardware->supply.self);
 }
 
-static int hardware_on_check_borrowing(struct err *err, void *arg)
-{
-	const struct hardware *hardware = arg;
-	const struct supply *supply = &hardware->supply;
-
-	return supply->check_borrowing ? supply->check_borrowing(supply->self, err) : 0;
-}
-
 static void hardware_on_fed(void *arg)
 {
 	const struct hardware *hardware = arg;
@@ -308,11 +300,6 @@ bool hardware_only_lacks_logs(const struct hardware *hardware)
 const char *hardware_version(const struct hardware *hardware)
 {
 	return program_version(hardware->program);
-}
-
-bool hardware_is_outdated(const struct hardware *hardware)
-{
-	return !hardware->config.supply_new && setup_is_outdated(hardware->config.rt->conf);
 }
 
 /* ---- outages ---- */
@@ -463,7 +450,6 @@ struct hardware *hardware_new(const struct hardware_config *config)
 		.no_leader = hardware_on_no_leader,
 		.wait = hardware_on_wait,
 		.wait_borrowed = hardware_on_wait_borrowed,
-		.check_borrowing = hardware_on_check_borrowing,
 		.console = hardware_on_console,
 		.answered = hardware_on_answered,
 		.arg = hardware,

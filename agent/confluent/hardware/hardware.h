@@ -74,8 +74,6 @@ void hardware_set_port_closed(struct hardware *hardware, bool closed);
 bool hardware_only_lacks_logs(const struct hardware *hardware);
 /* The version of the program, such as "3.15.6"; NULL: it does not answer, or there is none. */
 const char *hardware_version(const struct hardware *hardware);
-/* Confluent is fed, although it could follow if `collective hardware enable` were repeated. */
-bool hardware_is_outdated(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */
 int hardware_open(struct hardware *hardware, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err) MUST_CHECK;

@@ -160,7 +160,7 @@ void line_explain(const struct line *line, int rc, const char *why, struct err *
 		err_set(ret, rc,
 			"%s can't use this file with your permissions%s. Without them, it reads "
 			"only files that your command passes, and saves only to /tmp or /var/tmp",
-			line->member, *reason ? reason : " - its collectived is older than 0.4.0");
+			line->member, reason);
 	else if (rc == -EBADF)
 		err_set(ret, rc, "%s", why);
 	else if (!line_is_unreachable(line, rc))

@@ -840,8 +840,6 @@ static int program_conn_check(
 		program_session_free(TAKE(c->session));
 	if (text_eq(e.operation, "start"))
 		rc = program_conn_start_session(c, &e, err);
-	if (c->client.borrows)
-		rc = c->program->observer.check_borrowing(err, c->program->observer.arg);
 	if (rc < 0)
 		return rc;
 	free(c->path);

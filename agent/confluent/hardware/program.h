@@ -75,8 +75,6 @@ struct program_observer {
 	usec_t (*wait)(const char *path, void *arg);
 	/* The same for a client that borrows. */
 	usec_t (*wait_borrowed)(void *arg);
-	/* An error refuses the request of such a client. */
-	int (*check_borrowing)(struct err *err, void *arg);
 	/* Consoles are refused, ended or explained to their users accordingly. */
 	enum program_console (*console)(const char *node, void *arg);
 	/* Gets each frame for a client, with the path of its last request. May be NULL. */

@@ -26,7 +26,6 @@ struct served {
 	struct file_writer *file; /* is arriving; NULL: none */
 	char *announcement;	  /* of that file, or of one that waits for its turn */
 	bool file_arrived;	  /* and is being written; later frames wait */
-	char *unlogged; /* the client, if its member does not log its requests; NULL: it does */
 };
 
 static void served_forget_file(struct served *s)
@@ -46,7 +45,6 @@ static void served_free(struct served *s, const char *why)
 	tunnel_free(s->tunnel, why);
 	program_conn_free(s->conn);
 	served_forget_file(s);
-	free(s->unlogged);
 	free(s);
 }
 
@@ -156,8 +154,6 @@ static void served_on_request(const struct frame *frame, void *arg)
 	} else if (frame->type == FRAME_FD) {
 		served_begin_file(s, frame);
 	} else {
-		if (s->unlogged)
-			audit_passed("root", s->unlogged, frame);
 		rc = program_conn_send(s->conn, frame->type, frame->body, frame->len, &err);
 		served_balance(s);
 	}
@@ -202,10 +198,11 @@ static void served_on_program_closed(int rc UNUSED, const char *why, void *arg)
 
 json *serve_subject(const struct program_client *client)
 {
-	/* a member before 0.4.0 would ask as root; without "change" it refuses all parameters */
+	/* With "user", "change" means that the member may fall back to root. */
 	json *subject = subject_new(SERVICE_HARDWARE, client->name,
 		client->may_change && client->identity != API_AS_USER);
 
+	/* Release 0.8.0 would otherwise log the request a second time. */
 	json_set_bool(subject, "logged", true);
 	if (client->identity != API_AS_AGENT)
 		json_set_str(subject, "user", client->user);
@@ -239,9 +236,6 @@ int serve_open(struct serve *serve, struct link_stream *stream, const char *memb
 	}
 	s = xcalloc(1, sizeof(*s));
 	s->serve = serve;
-	/* A member before 0.4.0 leaves the log to the manager, and lets only root change something. */
-	if (client.may_change && !json_get(subject, "logged"))
-		s->unlogged = xstrdup(client.name);
 	s->tunnel = tunnel_new(serve->loop, FRAME_REQUEST_MAX, &tunnel_ops, s);
 	tunnel_take(s->tunnel, stream);
 	s->conn = program_conn_new(serve->program, &client, &program_ops, s);

@@ -18,11 +18,9 @@
 #include "io/worker.h"
 #include "wire/confluent_folder.h"
 
-#define DROPIN	      "/etc/systemd/system/confluent.service.d/collective.conf"
-#define DROPIN_SOCKET RUNDIR "/confluent-hardware/run/api.sock"
-/* Begins a line of each drop-in but that of 0.2.0. */
-#define DROPIN_MODE    "# mode:"
-#define DROPIN_FOLLOWS "\n" DROPIN_MODE " following\n"
+#define DROPIN	       "/etc/systemd/system/confluent.service.d/collective.conf"
+#define DROPIN_SOCKET  RUNDIR "/confluent-hardware/run/api.sock"
+#define DROPIN_FOLLOWS "\n# mode: following\n"
 /* The drop-ins of all releases have this line. */
 #define DROPIN_BIND "\nBindPaths=/run/confluent-hardware/run:/run/confluent\n"
 /* In the state folder; has the path of the socket. */
@@ -60,15 +58,6 @@ void setup_remember(const struct conf *conf, struct worker *disk)
 	writes = writes_new();
 	writes_replace(writes, path, conf->hardware.socket, strlen(conf->hardware.socket), 0600);
 	worker_write(disk, writes, NULL, NULL);
-}
-
-bool setup_is_outdated(const struct conf *conf)
-{
-	CLEANUP(buf_done) struct buf dropin = BUF_INIT(READ_MAX);
-
-	return setup_is_confluent(conf) && file_read(DROPIN, &dropin, NULL) == 0 &&
-	       !text_starts(buf_cstr(&dropin), DROPIN_MODE) &&
-	       !strstr(buf_cstr(&dropin), "\n" DROPIN_MODE);
 }
 
 /* ---- the next start ---- */

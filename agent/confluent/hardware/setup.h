@@ -22,8 +22,6 @@ bool setup_confluent_installed(void);
 usec_t setup_confluent_started(const char *socket, uid_t *ret_user);
 /* The program at hardware.socket has answered. */
 void setup_remember(const struct conf *conf, struct worker *disk);
-/* Confluent is fed only because `collective hardware enable` was not repeated after the upgrade from 0.2.0. */
-bool setup_is_outdated(const struct conf *conf);
 
 struct setup_rehearsal {
 	struct err error; /* "": confluent would work after its next start, or is not set up */

@@ -65,8 +65,6 @@ struct supply {
 	void (*borrow)(void *self, const json *nodes);
 	/* As `wait`, for all borrowed nodes. */
 	usec_t (*wait_borrowed)(void *self);
-	/* Fails if `borrow` can have no effect. NULL: it always has. */
-	int (*check_borrowing)(void *self, struct err *err);
 	/* For `show -v`. The texts are valid until the next call. */
 	void (*info)(void *self, struct sm_info *ret);
 	/* NULL while the program works; else why not, valid until the next call. Lack of quorum, or of consoles, is no reason. */

@@ -12,7 +12,6 @@
 #include "channel/subject.h"
 #include "conf/conf.h"
 #include "consolelog/log_feed.h"
-#include "core/features.h"
 #include "core/roster.h"
 #include "database/database.h"
 #include "follow/failsafe.h"
@@ -58,8 +57,7 @@ static unsigned wing_list(const struct wing *wing, unsigned filter, const char *
 	for (unsigned i = 0; i < MIN(all, ROSTER_MAX) && n < max; i++) {
 		const struct roster_member *m = members[i];
 
-		/* If no confluent can follow a member, it does not matter that it can't be reached. */
-		if (!member_can(m, FEATURE_FOLLOWING) || text_eq(m->name, member_name(self)))
+		if (text_eq(m->name, member_name(self)))
 			continue;
 		if (m->is_active || (wing->follow && follow_may_still_serve(wing->follow, m)))
 			ret[n++] = m->name;

@@ -30,9 +30,6 @@ void allow_decode(struct allow *ret, const json *message)
 		.mute_by = message_number(message, "mute_by"),
 		.close_by = message_number(message, "close_by"),
 	};
-	/* An agent before release 0.5.0 knows no grace. */
-	if (!ret->consoles_until)
-		ret->consoles_until = ret->until;
 }
 
 bool allow_equal(const struct allow *a, const struct allow *b)
@@ -124,7 +121,6 @@ bool compliance_update(
 void compliance_report(
 	const struct compliance *c, const struct allow *allow, struct bridge_status *status)
 {
-	status->knows_grace = true;
 	status->closed = c->closed && !allow->consoles ? allow->serial : 0;
 	status->muted = c->muted && !allow->serving ? allow->serial : 0;
 	status->consoles_until = status->mute_by = status->close_by = 0;

@@ -22,7 +22,7 @@ struct allow {
 	int64_t serial; /* changes with the three rights; 0: it came on a former link */
 	bool serving, consoles;
 	bool answering; /* nodes that have their key; it ends with `consoles_until` */
-	usec_t until; /* the end of serving; for a bridge before release 0.5.0 also of the consoles */
+	usec_t until;	/* the end of serving */
 	usec_t consoles_until;
 	usec_t mute_by, close_by; /* the guard's deadlines; 0: none */
 };

@@ -139,10 +139,7 @@ static json *bridge_describe(const struct bridge *b, usec_t now)
 		.awaited = bridge_applied(b, b->progress.awaited, b->progress.ticket),
 		.switched = b->progress.switched,
 		.needs_watchdog = b->follower && follower_needs_watchdog(b->follower),
-		.knows_borrow = true,
 		.borrowed = b->progress.borrowed ? b->borrow_serial : 0,
-		.deploying = mirror_has_armed(b->mirror),
-		.holds_reports = true,
 		.silenced = bridge_has_silenced(b),
 	};
 

@@ -407,7 +407,7 @@ static bool commit_is_skipped(const struct bridge *b, const json *call)
 	       mirror_is_requested(b->mirror, json_name(node));
 }
 
-/* A node without key and token can't report. An agent before release 0.6.0 sends no deployments, and would not check them. */
+/* A node without key and token can't report. */
 static void commit_note_report(struct commit *c, const json *call)
 {
 	const usec_t now = loop_now(c->b->loop);

@@ -22,16 +22,16 @@ json *bridge_status_encode(const struct bridge_status *status)
 	json_set_i64(message, "closed", status->closed);
 	json_set_i64(message, "awaited", status->awaited);
 	json_set_bool(message, "switched", status->switched);
-	json_set_bool(message, "knows_grace", status->knows_grace);
-	json_set_bool(message, "deploying", status->deploying);
 	json_set_bool(message, "needs_watchdog", status->needs_watchdog);
-	json_set_bool(message, "knows_borrow", status->knows_borrow);
 	json_set_i64(message, "borrowed", status->borrowed);
 	json_set_i64(message, "muted", status->muted);
 	json_set_i64(message, "consoles_until", status->consoles_until);
 	json_set_i64(message, "mute_by", status->mute_by);
 	json_set_i64(message, "close_by", status->close_by);
-	json_set_bool(message, "holds_reports", status->holds_reports);
+	/* Without these, an agent of release 0.8.0 takes the bridge for an old one. */
+	json_set_bool(message, "knows_grace", true);
+	json_set_bool(message, "knows_borrow", true);
+	json_set_bool(message, "holds_reports", true);
 	json_set_bool(message, "silenced", status->silenced);
 	return message;
 }
@@ -54,16 +54,13 @@ void bridge_status_decode(struct bridge_status *ret, const json *message)
 		.closed = message_number(message, "closed"),
 		.awaited = message_number(message, "awaited"),
 		.switched = message_flag(message, "switched"),
-		.knows_grace = message_flag(message, "knows_grace"),
-		.deploying = message_flag(message, "deploying"),
 		.needs_watchdog = message_flag(message, "needs_watchdog"),
-		.knows_borrow = message_flag(message, "knows_borrow"),
 		.borrowed = message_number(message, "borrowed"),
 		.muted = message_number(message, "muted"),
 		.consoles_until = message_number(message, "consoles_until"),
 		.mute_by = message_number(message, "mute_by"),
 		.close_by = message_number(message, "close_by"),
-		.holds_reports = message_flag(message, "holds_reports"),
+		.too_old = !message_flag(message, "holds_reports"),
 		.silenced = message_flag(message, "silenced"),
 	};
 	for (int state = 0; state < bridge_machine.count; state++) {

@@ -20,20 +20,15 @@ struct bridge_status {
 	bool busy;	  /* confluent lacks a part of the view */
 	usec_t silent;	  /* since when confluent has owed an answer, if that is long */
 	int64_t closed; /* the serial of an `allow` since which confluent certainly has no consoles */
-	/* From release 0.4.0 on; see struct mirror_progress. */
+	/* See struct mirror_progress. */
 	int64_t awaited;
 	bool switched;
-	/* From release 0.5.0 on. */
-	bool knows_grace; /* it keeps consoles beyond the end of the lease */
-	bool deploying;	  /* some node is armed; only agents of release 0.5.0 read it */
 	int64_t muted; /* the serial of an `allow` since which confluent serves no node that boots */
 	bool needs_watchdog; /* this version of confluent has one, which our drop-in turns off */
-	bool knows_borrow;
 	int64_t borrowed; /* the serial of the last `borrow` if confluent has its nodes, else 0 */
 	/* What is still in force of the `allow` of a former link, for an agent that has restarted. */
 	usec_t consoles_until, mute_by, close_by;
-	/* From release 0.6.0 on. */
-	bool holds_reports;
+	bool too_old; /* it holds no reports of nodes; only the reader sets this */
 	bool silenced; /* the bridge is exiting, and confluent serves no node until it has loaded again */
 };
 

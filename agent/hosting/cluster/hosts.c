@@ -45,7 +45,7 @@ static void hosts_judge(const struct hosts_reader *reader, struct voters_host *h
 	const struct etcd_host_record *record)
 {
 	const struct cluster_hosts *hosts = reader->hosts;
-	/* a server of release 0.2.0 does not check that itself */
+	/* The server's own verdict may be older than the versions of the others. */
 	bool fits = etcd_version_check(record->installed, &reader->versions, NULL) == 0;
 	bool ready = !*record->unable || (*record->installed && hosts_is_joining(reader, host));
 	/* After a rescue the restored leases let servers appear active that are lost. Those that are there have written their

@@ -14,7 +14,7 @@
 #include "cluster/next_bundle.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "core/features.h"
+#include "core/release.h"
 #include "core/roster.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
@@ -68,36 +68,20 @@ struct migrator {
 
 /* ---- whether the collective may move ---- */
 
-/* "mgt2, mgt3"; "": none. */
-static void migration_list_old(const struct local_env *env, char *ret, size_t size)
-{
-	const struct roster *roster = member_roster(env->member);
-	const struct roster_member *members[ROSTER_MAX];
-	unsigned n = MIN(roster_list(roster, 0, NULL, members, ROSTER_MAX), ROSTER_MAX);
-	size_t len = 0;
-
-	*ret = '\0';
-	for (unsigned i = 0; i < n && len < size; i++) {
-		if (!member_can(members[i], FEATURE_BUILT_IN_ETCD))
-			len += (size_t)snprintf(
-				ret + len, size - len, "%s%s", len ? ", " : "", members[i]->name);
-	}
-}
-
 /* -EPERM: a member could not follow. -EBUSY: something else is under way that takes long. The texts have the remedy. */
 static int migrator_check(struct err *err, void *arg)
 {
 	const struct migrator *m = arg;
 	const struct local_env *env = m->env;
 	const struct rekey_change *change = keyring_change(env->keyring, NULL);
-	char old[512];
+	const struct roster_member *all[ROSTER_MAX];
+	const unsigned n =
+		roster_list(member_roster(env->member), ROSTER_ACTIVE, NULL, all, ROSTER_MAX);
 
-	migration_list_old(env, old, sizeof(old));
-	if (*old)
-		return err_set(err, -EPERM,
-			"release 0.1, which runs on %s, can't switch to another etcd: upgrade it "
-			"there and start collectived, or delete the member if it is gone for good",
-			old);
+	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
+		if (release_check(all[i]->name, all[i]->version, err) < 0)
+			return -EPERM;
+	}
 	if (keyring_behind(env->keyring) || (change && change->stage != REKEY_DONE))
 		return err_set(err, -EBUSY,
 			"the collective key is being changed (collective rekey --status): try "

@@ -47,13 +47,13 @@ struct peers_state {
 	int64_t cache; /* revision of the last change of nodes, groups or users in its cache; 0: none */
 
 	/* From the disk, see peers/sources.h. */
-	bool from_disk; /* false: `disk_busy`, or it runs 0.2.0; `revision` may be outdated, or that of its cache */
+	bool from_disk;		   /* false: `disk_busy`; `revision` may be outdated */
 	bool disk_busy;		   /* the disk was not read in time */
 	int64_t revision;	   /* of its database; 0: it has none, or an empty one */
 	char file[PEERS_FILE_MAX]; /* its newest snapshot or archived database; "": none */
 	int64_t file_revision;
 	bool file_is_present; /* the file is known to be from the present etcd cluster */
-	bool room_known;      /* releases before 0.5.0 do not send it */
+	bool room_known;      /* the free space could be read */
 	int64_t room;	      /* free bytes on the disk of its database */
 
 	/* Not sent: what is needed to judge the files. */
@@ -120,8 +120,7 @@ struct peers_call *peers_ask_state(
 	struct peers *peers, const char *member, peers_state_fn *done, void *arg);
 
 typedef void peers_done_fn(int rc, const char *why, void *arg);
-/* connect_rc: with rc -EREMOTEIO, the negative errno of the member's connection. It is 0 if the member has tried none, or
- * runs a release before 0.5.0. */
+/* connect_rc: with rc -EREMOTEIO, the negative errno of the member's connection. It is 0 if the member has tried none. */
 typedef void peers_reach_fn(int rc, int connect_rc, const char *why, void *arg);
 /* Asks the member whether it reaches this port over TCP. If the address is one of this server's and nothing listens at
  * the port, this server does, until shortly before `done`: so a port can be tested before etcd is started there, but not

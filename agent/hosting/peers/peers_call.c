@@ -191,13 +191,8 @@ static void peers_on_snapshots(struct peers_call *call, int rc, const char *why)
 {
 	CLEANUP(json_freep) json *files = NULL;
 
-	if (rc == -EREMOTEIO && strstr(why, PEERS_UNKNOWN)) {
-		rc = -EOPNOTSUPP;
-		why = "it runs collectived 0.2.0, which does not support this request (collective "
-		      "rescue --snapshot lists them there)";
-	} else if (rc == 0 &&
-		   (json_parse(buf_cstr(call->answer), call->answer->len, &files, NULL) < 0 ||
-			   !json_is_array(files))) {
+	if (rc == 0 && (json_parse(buf_cstr(call->answer), call->answer->len, &files, NULL) < 0 ||
+			       !json_is_array(files))) {
 		rc = -EREMOTEIO;
 		why = "the response is not a list of snapshots";
 	}

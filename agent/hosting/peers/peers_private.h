@@ -16,7 +16,6 @@
 #define PEERS_SNAPSHOT	"snapshot"
 #define PEERS_SNAPSHOTS "snapshots"
 /* In the refusal of any other value, in all releases. */
-#define PEERS_UNKNOWN "can't be asked for"
 
 #define PEERS_TIMEOUT	       (8 * USEC_PER_SEC)  /* for the answer to a question */
 #define PEERS_TRANSFER_TIMEOUT (60 * USEC_PER_SEC) /* without any progress of a snapshot */

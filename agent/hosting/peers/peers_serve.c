@@ -465,6 +465,6 @@ int peers_accept(struct peers *peers, struct link_stream *stream, const char *me
 		if (text_eq(ask, questions[i].ask))
 			return questions[i].serve(peers, stream, member, subject, err);
 	}
-	return err_set(err, -EOPNOTSUPP, "collectived %s " PEERS_UNKNOWN " '%s'", PACKAGE_VERSION,
+	return err_set(err, -EOPNOTSUPP, "collectived %s can't be asked for '%s'", PACKAGE_VERSION,
 		text_printable(ask, strlen(ask), shown));
 }

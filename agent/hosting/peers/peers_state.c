@@ -18,7 +18,6 @@ char *peers_state_encode(const struct peers_state *state)
 	json_set_bool(value, "learner", state->learner);
 	json_set_bool(value, "moved", state->moved);
 	json_set_u64(value, "cluster", state->cluster_id);
-	json_set_u64(value, "raftIndex", 0);
 	json_set_i64(value, "revision", state->revision);
 	json_set_number(value, "epoch", state->epoch);
 	json_set_i64(value, "quorumAge", state->quorum_age);

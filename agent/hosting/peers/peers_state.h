@@ -1,13 +1,12 @@
 /*
  * What a member tells of its etcd (peers/peers.h), as JSON:
  *
- *     {"name":"mgt2","version":"3.4.23","data":true,"learner":false,"moved":false,"cluster":"123","raftIndex":"0",
+ *     {"name":"mgt2","version":"3.4.23","data":true,"learner":false,"moved":false,"cluster":"123",
  *      "revision":"30","epoch":1,"quorumAge":"0",
  *      "disk":{"cache":"28","file":"snapshots/mgt1@20261223-034512-r12","fileRevision":"12","fileIsPresent":true,
  *              "room":"1073741824"}}
  *
- * quorumAge is in microseconds. Release 0.2.0 sends no "disk", and requires "raftIndex" without using it. A member
- * whose disk is too slow sends "diskBusy":true in place of "disk".
+ * quorumAge is in microseconds. A member whose disk is too slow sends "diskBusy":true in place of "disk".
  */
 #ifndef PEERS_PEERS_STATE_H
 #define PEERS_PEERS_STATE_H

@@ -8,19 +8,15 @@
 #include "base/text.h"
 #include "channel/fanout.h"
 #include "conf/conf.h"
-#include "etcd/cluster.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
 #include "io/worker.h"
 #include "member/member.h"
 #include "record/etcd_records.h"
 
-#define STATUS_TIMEOUT (2 * USEC_PER_SEC)
-
 struct respondent {
 	struct inquiry *inquiry;
 	struct survey_member *of;
-	const struct etcd_record_member *etcd; /* NULL: it is no member of etcd */
 };
 
 struct inquiry {
@@ -46,23 +42,8 @@ static void inquiry_on_cancel(struct fanout_question *q)
 
 	if (r == r->inquiry->respondents)
 		worker_forget(q->call);
-	else if (r->of->answers)
-		etcd_cluster_cancel(q->call);
 	else
 		peers_cancel(q->call);
-}
-
-static void inquiry_on_status(const struct etcd_cluster_result *result, void *arg)
-{
-	struct fanout_question *q = arg;
-	const struct respondent *r = q->arg;
-
-	if (result->outcome == ETCD_OK && result->status->id == r->etcd->id) {
-		/* an empty etcd reports revision 1 */
-		r->of->state.revision = result->status->revision > 1 ? result->status->revision : 0;
-		r->of->verified = true;
-	}
-	fanout_end(q, 0, NULL);
 }
 
 static void inquiry_on_state(int rc, const char *why, const struct peers_state *state, void *arg)
@@ -74,20 +55,9 @@ static void inquiry_on_state(int rc, const char *why, const struct peers_state *
 	one->answers = rc == 0;
 	if (rc == -EREMOTEIO)
 		snprintf(one->refusal, sizeof(one->refusal), "%s", why);
-	if (rc == 0) {
+	if (rc == 0)
 		one->state = *state;
-		one->verified = state->from_disk;
-	}
-	if (rc == 0 && !one->verified && state->data && r->etcd && *r->etcd->client) {
-		const struct etcd_cluster_request request = {.kind = ETCD_CLUSTER_STATUS,
-			.at = r->etcd->client,
-			.timeout = STATUS_TIMEOUT};
-
-		q->call = etcd_cluster_ask(
-			member_etcd(r->inquiry->config.member), &request, inquiry_on_status, q);
-	} else {
-		fanout_end(q, 0, NULL);
-	}
+	fanout_end(q, 0, NULL);
 }
 
 static void inquiry_on_sources(int rc, const char *why, const struct peers_state *state,
@@ -106,7 +76,7 @@ static void inquiry_on_sources(int rc, const char *why, const struct peers_state
 	s->sources = xmemdup(at, n * sizeof(*at));
 	s->n_sources = n;
 	s->survey.at[0].state = *state;
-	s->survey.at[0].answers = s->survey.at[0].verified = true;
+	s->survey.at[0].answers = true;
 	fanout_end(q, 0, NULL);
 }
 
@@ -118,12 +88,10 @@ static void inquiry_find_roles(struct inquiry *s)
 
 		while (k < s->survey.n && !text_eq(etcd->host, s->survey.at[k].name))
 			k++;
-		if (k == s->survey.n) {
+		if (k == s->survey.n)
 			s->survey.deleted += !etcd->learner;
-		} else if (!s->respondents[k].etcd) {
-			s->respondents[k].etcd = etcd;
+		else if (s->survey.at[k].role == ROLE_NONE)
 			s->survey.at[k].role = etcd->learner ? ROLE_LEARNER : ROLE_VOTER;
-		}
 	}
 }
 

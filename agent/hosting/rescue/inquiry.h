@@ -1,8 +1,5 @@
 /*
  * struct inquiry: finds out which data this server and the other members have, for rescue/survey.h.
- *
- * A member of release 0.2.0 reports the revision of its cache, or an old one of its etcd. So its etcd is asked directly; if
- * that does not answer, the revision stays unverified.
  */
 #ifndef RESCUE_INQUIRY_H
 #define RESCUE_INQUIRY_H

@@ -57,7 +57,7 @@ struct survey_source survey_newest(const struct survey *s)
 	struct survey_source best = {NULL}, guessed = {NULL};
 
 	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
-		if (is_present(s, one) && one->verified)
+		if (is_present(s, one) && one->state.from_disk)
 			prefer(&best, (struct survey_source){one, NULL, one->state.revision});
 	}
 	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
@@ -84,15 +84,11 @@ int64_t survey_known(const struct survey *s)
 
 const struct survey_member *survey_unverified(const struct survey *s)
 {
-	struct survey_source best = {.revision = survey_newest(s).revision};
-
 	for (const struct survey_member *one = s->at; one < s->at + s->n; one++) {
-		if (is_present(s, one) && !one->verified && one->state.disk_busy)
+		if (is_present(s, one) && !one->state.from_disk)
 			return one;
-		if (is_present(s, one) && !one->verified && one->state.data)
-			prefer(&best, (struct survey_source){one, NULL, one->state.revision});
 	}
-	return best.on;
+	return NULL;
 }
 
 struct tally {

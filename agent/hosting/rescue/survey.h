@@ -16,7 +16,6 @@ struct survey_member {
 	bool answers;
 	char refusal[200]; /* why it has refused to answer; "": it has not */
 	struct peers_state state;
-	bool verified; /* state.revision is that of its database, now */
 };
 
 struct survey {
@@ -38,7 +37,7 @@ bool survey_member_is_lost(const struct survey_member *one);
 struct survey_source survey_newest(const struct survey *s);
 /* The highest revision of the present etcd cluster that these data or any cache prove. */
 int64_t survey_known(const struct survey *s);
-/* A member of release 0.2.0 that claims newer data than that, which could not be verified; NULL: none. */
+/* A member that has not read its disk in time, and may have newer data than that; NULL: none. */
 const struct survey_member *survey_unverified(const struct survey *s);
 /* -EPERM: the collective can recover without a rescue. */
 int survey_check(const struct survey *s, struct err *err) MUST_CHECK;

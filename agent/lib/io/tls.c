@@ -223,8 +223,8 @@ static bool ciphers_have(const STACK_OF(SSL_CIPHER) * ciphers, const SSL_CIPHER 
 	return false;
 }
 
-/* Appends "NAME:" for each of the session's ciphers for TLS 1.3, or for older versions, that the policy allows. */
-static bool tls_name_ciphers(const struct tls *tls, bool tls13, struct buf *names)
+/* Appends "NAME:" for each of the session's ciphers for TLS 1.2 that the policy allows. */
+static bool tls_name_ciphers(const struct tls *tls, struct buf *names)
 {
 	const STACK_OF(SSL_CIPHER) *policy = SSL_CTX_get_ciphers(SSL_get_SSL_CTX(tls->ssl));
 	const STACK_OF(SSL_CIPHER) *ciphers = SSL_get_ciphers(tls->ssl);
@@ -232,24 +232,12 @@ static bool tls_name_ciphers(const struct tls *tls, bool tls13, struct buf *name
 	for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
 		const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
 
-		if (cipher_is_tls13(cipher) != tls13 || !ciphers_have(policy, cipher))
+		if (cipher_is_tls13(cipher) || !ciphers_have(policy, cipher))
 			continue;
 		if (buf_printf(names, "%s:", SSL_CIPHER_get_name(cipher)) < 0)
 			return false;
 	}
 	return true;
-}
-
-int tls_allow_old_members(struct tls *tls, struct err *err)
-{
-	CLEANUP(buf_done) struct buf names = BUF_INIT(CIPHER_NAMES_MAX);
-
-	if (ciphers_have(SSL_get_ciphers(tls->ssl), SSL_CIPHER_find(tls->ssl, cipher_id)))
-		return 0;
-	if (!tls_name_ciphers(tls, true, &names) || buf_str(&names, FIXED_SUITE) < 0 ||
-		!SSL_set_ciphersuites(tls->ssl, buf_cstr(&names)))
-		return tls_fail(err, -EIO, "cannot add " FIXED_SUITE);
-	return 0;
 }
 
 /* True if one of the ciphers for TLS 1.2 has the same algorithm and key length as this suite. */
@@ -298,7 +286,7 @@ int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err)
 	if (SSL_get_security_level(tls->ssl) < level)
 		SSL_set_security_level(tls->ssl, level);
 	SSL_set_options(tls->ssl, SSL_OP_CIPHER_SERVER_PREFERENCE);
-	ok = tls_restrict_suites(tls) && tls_name_ciphers(tls, false, &names);
+	ok = tls_restrict_suites(tls) && tls_name_ciphers(tls, &names);
 	if (ok && names.len == 0 && SSL_get_max_proto_version(tls->ssl) == TLS1_2_VERSION)
 		return err_set(
 			err, -EINVAL, "the system's TLS policy allows none of confluent's ciphers");
@@ -501,13 +489,9 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 	SSL_CTX_free(context); /* the session holds it */
 	if (rc < 0)
 		return rc;
-	/* The release of the other side is not known before the handshake. */
-	rc = tls_allow_old_members(tls, err);
-	if (rc == 0 && offer_protocol(tls, protocol) != 0)
-		rc = tls_fail(err, -EIO, "cannot offer the protocol");
-	if (rc < 0) {
+	if (offer_protocol(tls, protocol) != 0) {
 		tls_free(tls);
-		return rc;
+		return tls_fail(err, -EIO, "cannot offer the protocol");
 	}
 	*ret = tls;
 	return 0;

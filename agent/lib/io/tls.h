@@ -51,8 +51,6 @@ int tls_new_remote(
 	struct tls **ret, const char *certificate, const char *key, struct err *err) MUST_CHECK;
 void tls_free(struct tls *tls);
 
-/* Before the handshake: adds the only suite of releases before 0.5.0 as the last choice, if the system's policy lacks it. */
-int tls_allow_old_members(struct tls *tls, struct err *err) MUST_CHECK;
 /* Before a server's handshake: keeps those ciphers for TLS 1.2 that are in this list of OpenSSL's, and prefers its order.
  * Of TLS 1.3 it keeps the suites that encrypt like one in the list. -EINVAL: the list is invalid, or leaves nothing. */
 int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err) MUST_CHECK;

@@ -5,7 +5,7 @@ agent_libagent_a_SOURCES += \
 	%D%/departure.c %D%/departure.h \
 	%D%/etcd_version.c %D%/etcd_version.h \
 	%D%/failover.c %D%/failover.h \
-	%D%/features.c %D%/features.h \
+	%D%/release.c %D%/release.h \
 	%D%/handover.c %D%/handover.h \
 	%D%/home.c %D%/home.h \
 	%D%/leader.c %D%/leader.h \

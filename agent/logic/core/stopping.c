@@ -130,7 +130,7 @@ void stopping_set_member(struct stopping_etcd *etcd, const struct stopping_membe
 }
 
 /* Two misplaced voters can't connect to each other. But that must not hold up the restart of a third one, which is the only way
- * out. Nor must the reports of releases up to 0.7.0, which probe a voter where it is listed. */
+ * out. */
 void stopping_set_misplaced(struct stopping_etcd *etcd, uint32_t misplaced)
 {
 	bool one_stops = false;

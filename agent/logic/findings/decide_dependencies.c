@@ -378,12 +378,6 @@ void decide_bridge_outdated(const struct facts *f, enum finding_id id, struct fi
 		findings_add_own(f, id, list, "");
 }
 
-void decide_confluent_outdated(const struct facts *f, enum finding_id id, struct findings *list)
-{
-	if (f->depends.confluent_outdated)
-		findings_add_own(f, id, list, "");
-}
-
 /* ---- the configuration ---- */
 
 void decide_config_differs(const struct facts *f, enum finding_id id, struct findings *list)

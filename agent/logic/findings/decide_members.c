@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "core/features.h"
 #include "findings/verdict.h"
 
 /* ---- this member ---- */
@@ -122,17 +121,9 @@ void decide_no_leader(const struct facts *f, enum finding_id id, struct findings
 static void offline_advise_join(
 	const struct facts *f, const struct member_facts *m, struct finding *finding)
 {
-	const char *server = f->depends.absent.join_at;
-
 	finding->returns = false;
-	if (release_can(m->version ? m->version : "", FEATURE_REJOIN))
-		finding_set_remedy(
-			finding, "On %s: collective join --if-needed %s", m->name, server);
-	else
-		finding_set_remedy(finding,
-			"On %s: collective invite %s%s | ssh %s /usr/bin/collective join %s "
-			"--discard -i -",
-			f->name, m->eligible ? "" : "-n ", m->name, m->name, server);
+	finding_set_remedy(finding, "On %s: collective join --if-needed %s", m->name,
+		f->depends.absent.join_at);
 }
 
 void decide_offline(const struct facts *f, enum finding_id id, struct findings *list)

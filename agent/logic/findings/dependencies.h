@@ -120,7 +120,7 @@ struct dependencies {
 	bool confluent_down;			     /* only with setup_error */
 	int closed_port;       /* confluent runs, but nothing listens at this port of it */
 	bool confluent_unused; /* it is installed, but not set up for the agent */
-	bool confluent_outdated, bridge_outdated;
+	bool bridge_outdated;
 	size_t managed; /* nodes; only if confluent is unused */
 
 	const char *reload_error, *needs_restart, *unsafe_path;

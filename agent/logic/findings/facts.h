@@ -34,6 +34,7 @@ struct member_facts {
 	const char *twin; /* a later member with the same key */
 	/* As in struct own_facts, if it has said so directly, because etcd can't pass it on. */
 	const char *address_missing;
+	const char *too_old;	/* its release, if that does not work beside this one */
 	const char *unreported; /* why its findings are not known */
 	const char *outage;	/* why it can't drive hardware */
 	bool outage_failed;	/* hardware.delay has passed */

@@ -364,6 +364,7 @@ void findings_done(struct findings *list)
 
 /* The ids of findings that no longer exist. Configurations and scripts may still name them, so they are accepted. */
 static const char *const retired_ids[] = {
+	"confluent_outdated",
 	"floating_none",
 	"floating_only",
 };

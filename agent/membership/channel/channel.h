@@ -13,8 +13,6 @@
  * Two nonvoting members need not reach each other: the voting members forward their streams, in turn. If no connection to
  * one of these can be made, the waiting streams go to the next. Only without any of them is the connection direct.
  *
- * A member of release 0.1.0 does not know the protocol: opening fails with a text that says so.
- *
  * A server that knows no registry, or a very old one, can call channel_dial(): whoever answers at the address has to show
  * a certificate of the collective's CA instead. The other side checks this server as always.
  */

@@ -382,7 +382,6 @@ static int client_prepare(
 	*fields = (struct enroll_request){.name = xstrdup(token.name),
 		.version = xstrdup(options->version),
 		.port = options->port,
-		.replaces_key = options->replaces_key,
 		.active = options->active,
 		.etcd = options->etcd ? xmemdup(options->etcd, sizeof(*options->etcd)) : NULL};
 	for (size_t i = 0; i < MIN(options->address_count, ENROLL_ADDRESSES_MAX); i++)

@@ -34,7 +34,7 @@ struct enroll_client_options {
 	int port;			/* on which this member will listen for joiners */
 	usec_t timeout;			/* until done is called; 0: 30 s */
 	const struct enroll_etcd *etcd; /* see enroll/message.h; NULL: nothing is said about etcd */
-	bool replaces_key, active;	/* see enroll/message.h */
+	bool active;			/* see enroll/message.h */
 	/* Called with the connection before the request is made. Returns an address to be put before the others, or NULL.
 	 * May be NULL. */
 	const char *(*connected)(int fd, void *arg);

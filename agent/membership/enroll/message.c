@@ -120,8 +120,8 @@ int enroll_request_encode(const struct enroll_request *request, struct buf *b)
 		json_add_str(addresses, request->addresses[i]);
 	json_set_number(msg, "port", request->port);
 	json_set_str(msg, "csr", request->csr);
-	if (request->replaces_key)
-		json_set_bool(msg, "replaces_key", true);
+	/* Release 0.8.0 would otherwise not send this server back for a new key. */
+	json_set_bool(msg, "replaces_key", true);
 	if (request->active)
 		json_set_bool(msg, "active", true);
 	if (request->etcd) {
@@ -211,8 +211,7 @@ static int get_request(const json *msg, struct enroll_request *ret, struct err *
 		rc = get_text(msg, "csr", ENROLL_REQUEST_MAX, TEXT_LINES, &ret->csr, err);
 	if (rc == 0)
 		rc = get_port(msg, "port", &ret->port, err);
-	if (rc == 0 && (json_bool_or(msg, "replaces_key", false, &ret->replaces_key, err) < 0 ||
-			       json_bool_or(msg, "active", false, &ret->active, err) < 0))
+	if (rc == 0 && json_bool_or(msg, "active", false, &ret->active, err) < 0)
 		rc = -EBADMSG;
 	if (rc == 0)
 		rc = get_etcd(msg, ret, err);

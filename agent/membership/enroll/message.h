@@ -51,10 +51,8 @@ struct enroll_request {
 	size_t address_count;
 	int port; /* on which the joiner will listen as a member */
 	char *csr;
-	bool replaces_key; /* after ENROLL_KEY the joiner asks again with a new key */
-	bool active;	   /* it is an active member now, of this collective or of another one */
-	struct enroll_etcd *
-		etcd; /* NULL: the joiner can't take part, as release 0.1, or has an etcd configured */
+	bool active; /* it is an active member now, of this collective or of another one */
+	struct enroll_etcd *etcd; /* NULL: the joiner has an etcd configured */
 };
 
 enum enroll_code {

@@ -363,15 +363,9 @@ static void enroll_conn_begin_handshake(struct enroll_conn *c)
 		.receive = ENROLL_REQUEST_MAX + FRAME_HEADER,
 		.send = ENROLL_ANSWER_MAX + FRAME_HEADER,
 	};
-	const struct redeems *redeems = &c->server->redeems;
 	struct tls *tls;
 	int rc = tls_new_server(&tls, c->certificate->tls, NULL);
 
-	if (rc == 0 && redeems->ops.has_old_members && redeems->ops.has_old_members(redeems->arg)) {
-		rc = tls_allow_old_members(tls, NULL);
-		if (rc < 0)
-			tls_free(tls);
-	}
 	if (rc == 0) {
 		c->state = CONN_HANDSHAKE;
 		rc = stream_new(&c->stream, c->server->loop, enroll_conn_take_fd(c), tls, &limits,

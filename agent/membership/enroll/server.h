@@ -68,8 +68,6 @@ struct enroll_server_ops {
 	/* Takes over the connection of a node, of confluent or of one of its tools; nothing was read from it. NULL: the
 	 * port is not shared, and all connections are taken for those of agents. */
 	void (*other)(int fd, enum sort_client client, void *arg);
-	/* True if some member needs tls_allow_old_members(). May be NULL. */
-	bool (*has_old_members)(void *arg);
 };
 
 struct enroll_server_options {

@@ -14,7 +14,7 @@
 #include "base/url.h"
 #include "channel/channel.h"
 #include "conf/conf.h"
-#include "core/features.h"
+#include "core/release.h"
 #include "core/roster.h"
 #include "enroll/invitations.h"
 #include "enroll/message.h"
@@ -231,22 +231,6 @@ static int MUST_CHECK join_etcd_check_address(
 	return -EADDRNOTAVAIL;
 }
 
-/* The joiner can't take part in an etcd of the collective's own: says why, and what to do. */
-static void join_etcd_explain(const struct enroll_request *request, struct err *ret)
-{
-	if (!release_can(request->version, FEATURE_BUILT_IN_ETCD))
-		err_set(ret, 0,
-			"this collective uses the built-in etcd, which collective %s on %s does "
-			"not support: upgrade it there to " PACKAGE_VERSION,
-			request->version, request->name);
-	else
-		err_set(ret, 0,
-			"this collective uses the built-in etcd, but %s has an external etcd in "
-			"its collective.conf: remove etcd.endpoints (or etcd.allow_loopback) "
-			"there, and restart collectived",
-			request->name);
-}
-
 /* ---- admissions ---- */
 
 /* The addresses for the joiner's certificate: those that it reports, and the one that it connects from, unless that
@@ -322,17 +306,8 @@ static void admission_on_registered(int rc, const char *why, int64_t revision UN
 {
 	struct admission *a = arg;
 	struct enroll_redeem *redeem = a->redeem;
-	struct err text;
 
 	a->job = NULL;
-	if (rc == -ENOTUNIQ && !redeem->request->replaces_key) {
-		err_set(&text, rc,
-			"%s: upgrade collective there to " PACKAGE_VERSION
-			", which generates a new key; on a server that is not a member, collective "
-			"gencert also generates one",
-			why);
-		why = text.text;
-	}
 	if (rc == 0) {
 		admission_refresh_bundle(a);
 		enroll_redeem_done(redeem, a->certificate, a->bundle);
@@ -360,7 +335,11 @@ static bool admission_prepare_etcd(struct admission *a, const char *address)
 		return false;
 	}
 	if (!request->etcd)
-		join_etcd_explain(request, &err);
+		err_set(&err, 0,
+			"this collective uses the built-in etcd, but %s has an external etcd in "
+			"its collective.conf: remove etcd.endpoints (or etcd.allow_loopback) "
+			"there, and restart collectived",
+			request->name);
 	if (!request->etcd || join_etcd_check_address(a->redeem, address, &err) < 0) {
 		admission_end(a, ENROLL_REFUSED, err.text);
 		return false;
@@ -387,8 +366,7 @@ static int admission_check(
 	const struct roster_member *all[ROSTER_MAX];
 	unsigned n = roster_list(
 		member_roster(a->listener->config.member), ROSTER_ACTIVE, NULL, all, ROSTER_MAX);
-	int flags = (r->used_before ? REGISTRY_ONLY_IF_THERE : 0) |
-		    (r->request->replaces_key ? 0 : REGISTRY_FIXED_KEY);
+	int flags = r->used_before ? REGISTRY_ONLY_IF_THERE : 0;
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
 		const struct roster_member *m = all[i];
@@ -442,7 +420,9 @@ static void join_listener_on_redeem(struct enroll_redeem *redeem, void *arg)
 	a->listener = listener;
 	a->rt = config->rt;
 	a->redeem = redeem;
-	if (csr_public(request->csr, &a->public_key, &err) < 0 || admission_issue(a, &err) < 0) {
+	if (release_check(request->name, request->version, &err) < 0 ||
+		csr_public(request->csr, &a->public_key, &err) < 0 ||
+		admission_issue(a, &err) < 0) {
 		log_warning("enroll", "%s from %s was refused: %s", redeem->name, redeem->peer,
 			err.text);
 		enroll_redeem_fail(redeem, ENROLL_REFUSED, true, err.text);
@@ -508,26 +488,6 @@ static void join_listener_on_member(struct stream *stream, void *arg)
 	struct join_listener *listener = arg;
 
 	channel_accept(listener->config.channel, stream);
-}
-
-static void old_members_on_member(const struct roster_member *member, void *arg)
-{
-	bool *found = arg;
-
-	if (!member_can(member, FEATURE_CIPHER_SUITES))
-		*found = true;
-}
-
-static bool join_listener_has_old_members(void *arg)
-{
-	const struct join_listener *listener = arg;
-	const struct join_listener_config *config = &listener->config;
-	bool found = false;
-
-	/* A rescue needs connections between members before etcd has answered. */
-	last_known_members(
-		config->member, config->rt->identity->bundle, NULL, old_members_on_member, &found);
-	return found;
 }
 
 static void join_listener_on_other(int fd, enum sort_client client, void *arg)
@@ -626,7 +586,6 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 		.answered = join_listener_on_answered,
 		.refused = join_listener_on_refused,
 		.member = join_listener_on_member,
-		.has_old_members = join_listener_has_old_members,
 		.other = listener->config.shared ? join_listener_on_other : NULL,
 	};
 	struct enroll_server_options options = {

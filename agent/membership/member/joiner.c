@@ -528,7 +528,6 @@ static int joiner_start_client(struct joiner *j, struct err *err)
 		.server = j->server,
 		.token = j->token,
 		.key = joiner_identity(j)->key,
-		.replaces_key = true,
 		.active = j->config.active,
 		.connected = joiner_on_connected,
 		.version = PACKAGE_VERSION,

@@ -6,7 +6,6 @@
 
 #include "base/text.h"
 #include "copy/replica.h"
-#include "core/features.h"
 #include "core/roster.h"
 #include "identity/identity.h"
 #include "member/last_known.h"
@@ -35,8 +34,7 @@ static void search_on_member(const struct roster_member *m, void *arg)
 	snprintf(ret->address, sizeof(ret->address), "%s", active ? m->active.value : m->address);
 	snprintf(ret->key, sizeof(ret->key), "%s", m->key);
 	ret->port = active && m->active.port ? m->active.port : m->port;
-	/* A forwarder could not pass on that a member has no channel. */
-	ret->forwarded = search->from_nonvoting && !m->voting && member_can(m, FEATURE_CHANNEL);
+	ret->forwarded = search->from_nonvoting && !m->voting;
 }
 
 static bool on_find(const char *name, const char *key, struct channel_member *ret, void *arg)
@@ -61,8 +59,7 @@ static unsigned on_forwarders(const char **ret, unsigned max, void *arg)
 		 n = 0;
 
 	for (unsigned i = 0; i < MIN(count, ROSTER_MAX) && n < max; i++) {
-		if (member_can(all[i], FEATURE_FORWARDING) &&
-			!text_eq(all[i]->name, member_name(config->member)))
+		if (!text_eq(all[i]->name, member_name(config->member)))
 			ret[n++] = all[i]->name;
 	}
 	return n;

@@ -262,9 +262,7 @@ static int registry_check_key(
 			job->record.name, twin.name);
 	if (!entry->n_kvs)
 		return 0;
-	if (etcd_revoked_decode(&revoked, entry->kvs->value, entry->kvs->value_len, NULL) == 0 &&
-		text_eq(revoked.name, job->record.name) && job->flags & REGISTRY_FIXED_KEY)
-		return 0;
+	(void)!etcd_revoked_decode(&revoked, entry->kvs->value, entry->kvs->value_len, NULL);
 	return err_set(err, -ENOTUNIQ, "%s has the privkey.pem of the deleted member %s",
 		job->record.name, revoked.name);
 }

@@ -29,10 +29,8 @@ typedef void registry_done_fn(int rc, const char *why, int64_t revision, void *a
 enum registry_flags {
 	/* Write nothing, and fail with -ENOENT unless a record with this key exists. */
 	REGISTRY_ONLY_IF_THERE = 1,
-	/* The server can't replace its key, so a key that was revoked under the same name is accepted again. */
-	REGISTRY_FIXED_KEY = 2,
 	/* The server is an active member that joins under another name: it may keep its key. */
-	REGISTRY_RENAMED = 4,
+	REGISTRY_RENAMED = 2,
 };
 
 /* Writes the record, with this member as the inviter. An existing record with the same key, role,

@@ -305,8 +305,7 @@ static void attempt_on_done(int rc, const char *why, const json *hello UNUSED, v
 {
 	struct attempt *a = arg;
 
-	/* release 0.1.0 does not know the channel, but has answered */
-	if (rc < 0 && rc != -EPROTONOSUPPORT)
+	if (rc < 0)
 		json_set_str(a->run->unreached, a->member, why);
 	a->run->open--;
 	loop_defer_schedule(a->run->step);

@@ -1,6 +1,6 @@
 /*
  * struct name_survey: has all active members resolve the names of their nodes' BMCs, and compares the results
- * (check/bmc_names.h). A member that does not answer, or is older than 0.7.0, is left out.
+ * (check/bmc_names.h). A member that does not answer is left out.
  */
 #ifndef CHECK_NAME_SURVEY_H
 #define CHECK_NAME_SURVEY_H

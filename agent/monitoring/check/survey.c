@@ -117,8 +117,6 @@ static void judge_connections(
 	const struct check_survey *s, const struct surveyed *m, struct findings *list)
 {
 	CLEANUP(buf_done) struct buf detail = BUF_INIT(512);
-	const struct member *member = check_env(s->check)->parts->member;
-	bool nonvoting = member && roster_is_nonvoting(member_roster(member), m->name);
 	const char *why = NULL;
 	const json *it;
 
@@ -126,9 +124,6 @@ static void judge_connections(
 		const struct surveyed *other = json_name(it) ? survey_find(s, json_name(it)) : NULL;
 
 		if (!other || !other->report)
-			continue;
-		/* release 0.3.0 also tries the nonvoting members from one of them */
-		if (nonvoting && roster_is_nonvoting(member_roster(member), other->name))
 			continue;
 		if (buf_printf(&detail, "%s%s", why ? ", " : "", other->name) < 0)
 			break;
@@ -369,9 +364,7 @@ static void question_on_report(int rc, const char *why, const struct buf *answer
 	struct fanout_question *q = arg;
 	CLEANUP(json_freep) json *report = NULL;
 
-	if (rc == -EPROTONOSUPPORT)
-		fanout_end(q, rc, "its collectived is too old for collective check");
-	else if (rc == -EFBIG)
+	if (rc == -EFBIG)
 		fanout_end(q, rc, "its report is too long");
 	else if (rc < 0)
 		fanout_end(q, rc, why);

@@ -46,7 +46,6 @@ struct dependency_watch {
 	/* 0: it is not so */
 	usec_t behind_since, no_pulse_since, etcd_error_since, hardware_error_since;
 	struct certificate_facts authority;
-	bool outdated; /* confluent's drop-in was, when it was last read */
 };
 
 /* For how long the condition has held at each call. */
@@ -218,9 +217,6 @@ static void watch_hardware(struct dependency_watch *w, struct gather *g)
 	d->hardware_error_age = watch_age(w, &w->hardware_error_since, d->hardware_error);
 	d->confluent_unused = d->confluent_unused && !set_up;
 	d->managed = d->confluent_unused && db ? db_managed_count(db, g->facts.name) : 0;
-	/* no release writes the former drop-in again, so the file is read only while it is outdated */
-	w->outdated = w->outdated && hardware_is_outdated(parts->hardware);
-	d->confluent_outdated = w->outdated;
 	d->bridge_outdated = follow && follow_bridge_is_outdated(follow);
 }
 
@@ -271,7 +267,6 @@ struct dependency_watch *dependency_watch_new(const struct status_env *env)
 	w->env = env;
 	w->neighbours = neighbours_new(env->rt, env->parts);
 	w->files = local_files_new(env);
-	w->outdated = true;
 	w->listener = (struct replica_listener){.fn = watch_on_revision, .arg = w};
 	replica_listen(member_replica(env->parts->member), &w->listener);
 	if (cert_parse(&ca, env->rt->identity->bundle->ca_certificate, NULL) == 0)

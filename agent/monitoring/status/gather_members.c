@@ -13,7 +13,7 @@
 #include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "core/features.h"
+#include "core/release.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
 #include "guard/client.h"
@@ -175,8 +175,8 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		m->address_missing = peers_address_missing(g->env->parts->peers, r->name);
 	gather_since(g, r, m);
 	gather_drain(g, m);
-	if (m->active && !self && !member_can(r, FEATURE_FINDINGS))
-		m->unreported = gather_keep(g, xasprintf("it runs release %s", m->version));
+	if (r->is_active && !self && release_is_too_old(r->version))
+		m->too_old = r->version;
 }
 
 void gather_members(struct gather *g)

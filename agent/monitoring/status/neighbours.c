@@ -13,7 +13,6 @@
 #include "cluster/links.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
-#include "core/features.h"
 #include "core/roster.h"
 #include "etcd/health.h"
 #include "findings/dependencies.h"
@@ -259,8 +258,7 @@ static const struct roster_member *neighbours_after(
 	for (unsigned i = 0; i < MIN(count, ROSTER_MAX); i++) {
 		const struct roster_member *m = all[i];
 
-		if (text_eq(m->name, member_name(n->parts->member)) || text_eq(m->name, except) ||
-			!member_can(m, FEATURE_CHANNEL))
+		if (text_eq(m->name, member_name(n->parts->member)) || text_eq(m->name, except))
 			continue;
 		if (!first || strcmp(m->name, first->name) < 0)
 			first = m;
@@ -326,8 +324,7 @@ static int target_test(struct target *t, const struct roster_member *m, struct e
 		t->registered = m->active.mod_rev;
 		t->plain_until = 0;
 	}
-	if (compare || t->failures || loop_now(n->rt->loop) >= t->plain_until ||
-		!member_can(m, FEATURE_PLAIN_PROBES))
+	if (compare || t->failures || loop_now(n->rt->loop) >= t->plain_until)
 		return channel_probe(n->parts->channel, m->name, neighbours_on_probed, t, err);
 	t->reach = reach_new(
 		n->rt->loop, (const char *const *)&address, 1, 1, neighbours_on_connected, t);

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "channel/channel.h"
 #include "copy/replica.h"
-#include "core/features.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
 #include "identity/runtime.h"
@@ -136,8 +135,7 @@ static void survivor_on_probed(int rc, const char *why UNUSED, const json *hello
 static bool should_answer(
 	const struct roster *roster, const char *self, const struct roster_member *m)
 {
-	return !text_eq(m->name, self) && member_can(m, FEATURE_CHANNEL) &&
-	       (m->voting || !roster_is_nonvoting(roster, self));
+	return !text_eq(m->name, self) && (m->voting || !roster_is_nonvoting(roster, self));
 }
 
 static void survivor_on_probe_timer(void *arg)

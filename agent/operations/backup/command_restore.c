@@ -16,8 +16,7 @@
  *
  * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"strict":false,
  * "keep_users":false,"keep_usergroups":false,"deletes":N}.
- * An agent before 0.4.0 refuses that, whereas it would ignore further members of the request, and restore
- * everything. A preview is a dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
+ * A preview is a dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
  * `commit` checks everything against the database, in slices of a few milliseconds. If there is no problem at all,

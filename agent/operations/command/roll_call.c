@@ -81,9 +81,7 @@ static void question_on_answer(int rc, const char *why, const struct buf *text, 
 	struct err err = {""};
 
 	json_remove(r->starts, q->member);
-	if (rc == -EPROTONOSUPPORT)
-		fanout_end(q, 0, NULL);
-	else if (rc < 0)
+	if (rc < 0)
 		fanout_end(q, rc, why);
 	else if (json_parse(buf_cstr(text), text->len, &answer, &err) < 0)
 		fanout_end(q, -EBADMSG, err.text);

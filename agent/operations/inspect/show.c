@@ -122,8 +122,6 @@ static void show_managers(const struct command_env *env, json *answer, bool verb
 		json_set_number(answer, "orphaned", (int64_t)counts.orphaned);
 		json_set_number(answer, "left_alone", (int64_t)counts.alone);
 	}
-	if (hardware_is_outdated(env->parts->hardware))
-		json_set_bool(answer, "repeat_enable", true);
 	if (verbose)
 		failover_executor_to_json(env->parts->executor, answer);
 }

@@ -443,7 +443,7 @@ static bool drain_awaits_names(struct drain *d)
 static void drain_give_order(struct drain *d)
 {
 	CLEANUP(freep) char *path = xasprintf(KEY_DRAINS "%s", d->cmd->name);
-	/* a member of release 0.3.0 would replace an order that is not forced, and drop the stop */
+	/* A stop counts as forced, so that no forced drain replaces it. */
 	struct order order = {.force = d->force || d->stop, .stop = d->stop};
 	struct order_change_spec spec = {
 		.path = path,
@@ -675,7 +675,6 @@ void command_undrain(struct command *cmd, const json *message)
 	undrain_begin(cmd, message, false);
 }
 
-/* An operation of its own, because an agent before release 0.5.0 would ignore an argument, and erase a drain. */
 void command_undrain_stop(struct command *cmd, const json *message)
 {
 	undrain_begin(cmd, message, true);

@@ -39,7 +39,6 @@
 #include "command/move_advice.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
-#include "core/features.h"
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
@@ -347,8 +346,6 @@ static void rebalance_give_order(struct rebalance *r)
 	};
 
 	snprintf(order.id, sizeof(order.id), "%s", r->id);
-	if (r->noderange || r->preferences)
-		snprintf(order.strict_id, sizeof(order.strict_id), "%s", r->id);
 	if (r->noderange)
 		snprintf(order.noderange, sizeof(order.noderange), "%s", r->noderange);
 	/* A page such as collective.manager=mgt1>5 would select further nodes after each plan. */
@@ -539,34 +536,15 @@ static void rebalance_ask_jobs(struct rebalance *r)
 	r->jobs = jobs_new(r->cmd, names, n, JOBS_OF_NODES, rebalance_on_jobs, r);
 }
 
-/* Fails if the leader would not carry out the order. */
-static int rebalance_check_leader(const struct rebalance *r, struct err *err)
-{
-	const struct roster_member *leader =
-		roster_leader_member(member_roster(r->cmd->env->parts->member));
-
-	if (r->assign || r->dry_run || r->n_moves == 0 || !(r->noderange || r->preferences))
-		return 0;
-	if (!leader || member_can(leader, FEATURE_PREFERENCES))
-		return 0;
-	return err_set(err, -ENOTSUP,
-		"the leader %s is too old to rebalance with %s: upgrade it, or run collective "
-		"resign there",
-		leader->name, r->noderange ? "a noderange" : CANDIDATES_PREFERRED);
-}
-
 static void rebalance_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct rebalance *r = arg;
-	struct err err = {""};
 
 	if (command_refused(r->cmd, rc, why))
 		return;
 	r->n_moves = planner_moves(node_scan_planner(scan), &r->moves);
 	r->preferences = !bitset_empty(&node_scan_named(scan)->by_preferring);
-	if (rebalance_check_leader(r, &err) < 0)
-		command_fail(r->cmd, err.text);
-	else if (r->assign || r->force || !member_quorum(r->cmd->env->parts->member))
+	if (r->assign || r->force || !member_quorum(r->cmd->env->parts->member))
 		rebalance_on_jobs(NULL, r);
 	else
 		rebalance_ask_jobs(r);

@@ -295,8 +295,8 @@ static void delete_on_probed(int rc, const char *why UNUSED, const json *hello U
 	struct deletion *d = arg;
 
 	d->probing = NULL;
-	/* An agent that answers renews its lease. That of release 0.1.0 answers that it has no channel. */
-	if (rc == 0 || rc == -EPROTONOSUPPORT)
+	/* An agent that answers renews its lease. */
+	if (rc == 0)
 		delete_end_lease_wait(d);
 }
 

@@ -196,9 +196,10 @@ static void rescue_add_member(
 	if (!one->answers)
 		return;
 	json_set_str(row, "version", state->version);
-	json_set_bool(row, "data", present && (one->verified ? state->revision > 0 : state->data));
+	json_set_bool(
+		row, "data", present && (state->from_disk ? state->revision > 0 : state->data));
 	json_set_i64(row, "revision", state->revision);
-	json_set_bool(row, "verified", one->verified);
+	json_set_bool(row, "verified", state->from_disk);
 	if (state->disk_busy)
 		json_set_bool(row, "disk_busy", true);
 	if (state->from_disk)
@@ -268,10 +269,10 @@ static void rescue_add_survey(json *answer, const struct survey *survey)
 	if (newest.file)
 		json_set_str(answer, "newest_file", newest.file);
 	json_set_i64(answer, "newest_revision", newest.revision);
-	if (unverified)
+	if (unverified) {
 		json_set_str(answer, "unverified", unverified->name);
-	if (unverified && unverified->state.disk_busy)
 		json_set_bool(answer, "disk_busy", true);
+	}
 }
 
 /* The data may have been replaced while the administrator was asked. A file that is missing is reported by the rescue. */

@@ -41,7 +41,7 @@ static void readiness_on_answer(int rc, const char *why, const struct buf *answe
 	if (strlen(error) < answer->len)
 		r->unreached = xstrdup(error + strlen(error) + 1);
 	fanout_end(q, rc, why);
-	if (rc < 0 && rc != -EPROTONOSUPPORT)
+	if (rc < 0)
 		r->not_ready = q->error;
 }
 

@@ -55,7 +55,6 @@ static const struct call_kind {
 	{"range", "/kv/range", etcd_decode_range, ANSWER_MAX, true},
 	{"lease grant", "/lease/grant", etcd_decode_grant, ETCD_SMALL_ANSWER, false},
 	{"lease keepalive", "/lease/keepalive", etcd_decode_keepalive, ETCD_SMALL_ANSWER, false},
-	/* etcd 3.3 knows this path as well */
 	{"lease revoke", "/kv/lease/revoke", etcd_decode_header, ETCD_SMALL_ANSWER, false},
 };
 enum { KIND_TXN, KIND_RANGE, KIND_GRANT, KIND_KEEPALIVE, KIND_REVOKE };

@@ -60,7 +60,7 @@ struct etcd_care_member {
 };
 
 #define ETCD_ROOM_PENDING (-1) /* the server is being asked */
-#define ETCD_ROOM_UNKNOWN (-2) /* its agent does not answer, or is of a release before 0.5.0 */
+#define ETCD_ROOM_UNKNOWN (-2) /* its agent does not answer */
 
 struct etcd_care_view {
 	const struct etcd_care_member *members;

@@ -220,7 +220,7 @@ int etcd_http_send(struct http_request **ret, struct endpoint *endpoint,
 	if (bare)
 		url = xasprintf("%s%s", endpoint->url, what->path + 1);
 	else
-		url = xasprintf("%s%s%s", endpoint->url, endpoint->prefix, what->path);
+		url = xasprintf("%s/v3%s", endpoint->url, what->path);
 	options.url = url;
 	if (what->body)
 		headers[n++] = "Content-Type: application/json";
@@ -337,7 +337,6 @@ struct endpoint *etcd_endpoint_new(struct etcd *etcd, const char *url)
 	endpoint->etcd = etcd;
 	endpoint->index = ENDPOINT_FORMER;
 	endpoint->url = xstrndup(url, len);
-	endpoint->prefix = "/v3";
 	list_init(&endpoint->waiters);
 	return endpoint;
 }

@@ -38,7 +38,6 @@ struct endpoint {
 	unsigned files;		      /* etcd->files when that request was sent */
 	struct list waiters;
 	char version[ETCD_VERSION_MAX];
-	const char *prefix;  /* "/v3" */
 	char *token;	     /* NULL: none */
 	bool auth_off;	     /* the endpoint said that authentication is not enabled */
 	bool identified;     /* it has shown its cluster id since its last failure */
@@ -140,7 +139,7 @@ void etcd_error_set(struct etcd_error *error, enum etcd_error_kind kind, const c
 	PRINTF_LIKE(3, 4);
 
 struct etcd_http {
-	const char *path; /* below the prefix; with "//" first: outside of it, without the token */
+	const char *path; /* below /v3; with "//" first: outside of it, without the token */
 	const char *body; /* NULL: GET */
 	size_t body_len;
 	usec_t timeout;

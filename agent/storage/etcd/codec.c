@@ -21,7 +21,7 @@
  * Classifies etcd's errors by gRPC code and message. A row with a message applies to that message
  * under any of the listed codes; a row without a message applies to the rest of its code.
  *
- * The rows cover etcd 3.3 to 3.7 (api/v3rpc/rpctypes/error.go in its source). An error that a version does not
+ * The rows cover etcd 3.4 to 3.7 (api/v3rpc/rpctypes/error.go in its source). An error that a version does not
  * translate (toGRPCErrorMap) arrives with code 2 and the words of the package that made it.
  */
 

@@ -305,7 +305,6 @@ void etcd_probe_start(struct etcd_probe *p, enum etcd_probe_kind kind, bool peer
 	p->wants_peers = peers;
 	p->denied = false;
 	p->result = (struct etcd_probe_result){0};
-	p->at->prefix = p->etcd->endpoints[p->etcd->current]->prefix;
 	if (kind == ETCD_PROBE_BUILTIN)
 		p->call = etcd_cluster_ask(p->etcd, &builtin, probe_on_builtin, p);
 	else if (kind == ETCD_PROBE_BALANCER)

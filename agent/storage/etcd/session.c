@@ -74,19 +74,13 @@ static void session_do_fail(struct endpoint *endpoint, const struct etcd_error *
 	session_end_waits(endpoint, -EIO);
 }
 
-/* 3.4 and later have /v3, 3.3 has /v3beta; older versions are not supported. */
-static int session_choose_prefix(struct endpoint *endpoint, struct etcd_error *error)
+static int session_check_version(struct endpoint *endpoint, struct etcd_error *error)
 {
 	const char *minor = text_after(endpoint->version, "3.");
 
-	endpoint->prefix = "/v3";
-	if (!minor || minor[1] != '.')
+	if (!minor || minor[0] >= '4' || !minor[0] || minor[1] != '.')
 		return 0;
-	if (minor[0] == '3')
-		endpoint->prefix = "/v3beta";
-	if (minor[0] >= '3')
-		return 0;
-	etcd_error_set(error, ETCD_ERROR_NO_GATEWAY, "etcd %s is too old (3.3 or later is needed)",
+	etcd_error_set(error, ETCD_ERROR_NO_GATEWAY, "etcd %s is too old (3.4 or later is needed)",
 		endpoint->version);
 	*endpoint->version = '\0';
 	return -EPROTO;
@@ -110,7 +104,7 @@ static bool session_take_version(
 			err.text);
 		return false;
 	}
-	return session_choose_prefix(endpoint, error) == 0;
+	return session_check_version(endpoint, error) == 0;
 }
 
 static bool session_take_login(

@@ -120,12 +120,8 @@ int order_decode(struct order *ret, const char *path, const struct etcd_kv *kv, 
 
 char *order_encode(const struct order *order)
 {
-	struct order stored = *order;
-
-	if (*stored.strict_id)
-		*stored.id = '\0';
 	/* the value fits even if every character of the longest texts is escaped */
-	return fields_encode(order_fields, &stored, REBALANCE_MAX);
+	return fields_encode(order_fields, order, REBALANCE_MAX);
 }
 
 json *order_to_json(const struct order *order)

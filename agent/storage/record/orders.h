@@ -58,8 +58,7 @@ struct order {
 	bool failed, starting, no_program, failing; /* outage */
 	/* rebalance */
 	char id[ORDERS_ID_MAX];
-	/* If set, it equals id and is stored in its place. Leaders before 0.5.0 know neither noderanges
-	 * nor preferred managers, and they ignore an order without "id". */
+	/* Releases up to 0.8.0 have stored some ids under this name. */
 	char strict_id[ORDERS_ID_MAX];
 	char noderange[ORDERS_RANGE_MAX + 1]; /* "": all nodes */
 	int64_t max, left;		      /* moves */

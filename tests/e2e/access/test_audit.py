@@ -10,12 +10,11 @@ import sys
 import pytest
 
 from harness.base.wait import wait_until
-from harness.confluent.hardware import StandIn, with_programs
+from harness.confluent.hardware import with_programs
 from harness.deployment.installer import together
 from harness.etcd.hosting import External
 from harness.member.reader import as_reader
 from harness.member.wire import Session
-from harness.releases.released import use_released
 
 
 @pytest.fixture(name="servers", scope="module")
@@ -237,33 +236,3 @@ def test_the_entries_are_bounded_and_push_no_others_out(servers):
     assert mgt2.history()[:len(before)] == before
     mgt2.run("nodedefine", ",".join(os.urandom(8).hex() for _ in range(400)))
     assert len(changes(mgt2, "many1")[-1]) < 3100 and ",...," in changes(mgt2, "many1")[-1]
-
-
-@pytest.mark.slow
-@pytest.mark.takes(20)
-def test_a_leader_of_release_0_3_0_is_not_disturbed(world):
-    world.options["hardware"] = {"socket": os.path.join(world.folder, "mgt1", "hardware", "api.sock")}
-    old = use_released(world.agent("mgt1", start=False, name="mgt1"), release="0.3.0").start()
-    token = old.invite("mgt2")
-    path = os.path.join(world.folder, "mgt2", "hardware", "api.sock")
-    world.options["hardware"] = {"socket": path}
-    new = world.agent("mgt2")
-    assert new.join(old, token).rc == 0
-    world.settled([old, new])
-    program = StandIn(path, "--any")
-    try:
-        new.run("nodedefine h1 collective.manager=mgt2")
-        old.knows(int(new.raw_show(True)["database"]["revision"]))
-        old.request("update", "/nodes/h1/power/state", {"state": "off"})
-    finally:
-        program.process.kill()
-    assert audited(new, "/h1/") == ["update /nodes/h1/power/state (state=off), asked by root (uid 0 on mgt1)"]
-    set_singly(new, 1300)
-    wait_until(lambda: len(world.etcd.list(world.key("edits/"))) < 1100, "mgt2 to delete the oldest")
-    with Session(os.path.join(old.home, "members", "mgt2.sock")) as session:
-        session.ask("delete", "/nodes/many1")
-    assert new.history("removed") == ["removed: 1 node (many1) was removed by root on mgt1"]
-    assert len(wait_until(lambda: old.history("removed"), "mgt1 to show the removal")) == 1
-    assert old.raw_show(True)["counters"]["odd_keys"] == 0 and "can't be read" not in old.text
-    old.command = new.command
-    assert "'changes' is not an operation" in old.collective("history", "--changes").err

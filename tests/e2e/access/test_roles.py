@@ -27,7 +27,6 @@ from harness.etcd.hosting import External
 from harness.member.agent import COMMAND
 from harness.member.findings import wait_finding, wait_no_finding
 from harness.member.wire import TEXT, Session
-from harness.releases import released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
@@ -704,22 +703,3 @@ def test_one_user_cannot_take_all_connections(site):
     finally:
         for login in logins:
             login.close()
-
-
-@pytest.mark.slow
-def test_a_member_of_the_former_release_serves_its_nodes_and_lets_no_role_read_everything(site):
-    released.require("0.3.0")
-    old = site.server("mgt3")
-    released.use_released(old.agent, True, "0.3.0")
-    old.revive()
-    site.join(old.agent)
-    site.run("nodedefine n3 collective.manager=mgt3", *site.confluents.bmc("n3"))
-    site.serving()
-    wait_until(lambda: os.path.exists(through(site, "mgt3")), "mgt1 to have a socket for mgt3")
-    with here(site, "otto") as login:
-        assert login.ask("update", "/nodes/n3/power/state", {"state": "on"}) == [{"state": {"value": "on"}}]
-        assert "older than 0.4.0" in str(login.ask("create", FIRMWARE.format("n3"), {"filename": "/etc/passwd"}))
-    with Login(through(site, "mgt3"), "mona") as login:
-        assert login.ask("retrieve", "/users/")[0]["errorcode"] == 503
-    with Login(through(site, "mgt3"), "rita") as login:
-        assert {"item": {"href": "mona"}} in login.ask("retrieve", "/users/")

@@ -11,7 +11,6 @@ from harness.base.wait import wait_until
 from harness.member.backup import collective, load, save
 from harness.member.users import ask, catch_up, names, stored
 from harness.member.users import make_members  # noqa: F401 (a fixture)
-from harness.releases import released
 
 UUID = "0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1"
 OTHER_UUID = "11111111-5b1e-4a6f-9d3c-7e2f8a40b6d1"
@@ -261,25 +260,3 @@ def test_users_survive_a_rescue(new_site):
     mgt2.loses_quorum()
     collective(mgt2, "rescue", "-y", "--lost", "mgt1")
     assert has_password(stored(mgt2)["users"]["alice"], "one")
-
-
-@pytest.mark.slow
-def test_beside_a_leader_of_the_release_without_users(world):
-    """It does not seal them anew, and shows values that it would not have taken."""
-    released.require("0.2.0")
-    old = released.use_released(world.agent("mgt1", start=False, name="mgt1"), True, "0.2.0").start()
-    token = old.invite("mgt2")
-    wait_until(old.is_active, "mgt1 to be active")
-    new = world.agent("mgt2", name="mgt2")
-    assert new.join(old, token).rc == 0
-    assert world.settled([old, new]) is old
-    ask(new, "create", "/users/", name="alice", role="admin", password="one")
-    ask(new, "create", "/nodes/", name="n1", **{
-        "console.method": "megasol", "hardwaremanagement.method": "ourpdu", "pubkeys.addpolicy": "automatic",
-        "crypted.selfapikey": {"hashvalue": SHA256_CRYPT}})
-    catch_up([old, new])
-    assert old.run("nodeattrib n1") == new.run("nodeattrib n1")
-    change_key([old, new])
-    released.use_released(old, False).restart()
-    catch_up([old, new])
-    assert has_password(stored(old)["users"]["alice"], "one")

@@ -1,14 +1,11 @@
 """The trace of confluent's own writes, and what the agent leaves in confluent's audit log."""
 
-import copy
 import pathlib
 
 import pytest
 
 from harness.base.wait import Timeout, wait_until
-from harness.confluent.following import start_bridge
 from harness.deployment.installer import STEPS, Installer, arm
-from harness.releases.released import FORMER_BRIDGE, use_released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow]
 SET = "_rpc_master_set_node_attributes"
@@ -72,18 +69,6 @@ def test_the_reports_and_keys_of_a_node_are_left_out(following):
     disarm = {"deployment.pendingprofile": "", "deployment.apiarmed": "", "deployment.state": "x"}
     assert server.control("write", SET, None, {"d1": disarm}, False) is None
     assert changes(server)[-1].startswith("d1 by confluent on mgt1: deployment.pendingprofile=, ")
-
-
-@FORMER_BRIDGE
-def test_a_bridge_of_release_0_3_0_is_recognised(following):
-    server = following.servers[1]
-    old = use_released(copy.copy(server.agent), release="0.3.0")
-    server.process("bridge").term()
-    server.processes["bridge"] = start_bridge(old)
-    server.log.append(server.processes["bridge"])
-    wait_until(lambda: server.control("write", SET, None, {"n2": {"info.note": "old"}}, False) is None,
-               "confluent to write through that bridge")
-    assert changes(server)[-1] == "n2 by confluent on mgt2: info.note"
 
 
 @pytest.mark.real_confluent

@@ -379,14 +379,9 @@ def test_members_that_cannot_be_asked_are_named(world):
     assert answer.err.startswith("Warning: mgt2: could not be queried: ")
     assert json.loads(ask(mgt1, "--json").out) == {
         "log": [{"at": T0 + 9000, "member": "mgt1", "text": "here"}], "complete": False}
-    use_released(mgt2, release="0.5.0").start()
+    use_released(mgt2).start()
     world.settled([mgt1, mgt2])
     assert log(mgt1, "-n", "2") == log(mgt2, "-n", "2") == ["x" * 999, "here"]
-    assert mgt2.term() == 0
-    del mgt2.config["hardware"]
-    use_released(mgt2, release="0.4.0").start()
-    world.settled([mgt1, mgt2])
-    assert "mgt2: could not be queried: its collectived is too old" in ask(mgt1).err
 
 
 @pytest.mark.usefixtures("short_leases")

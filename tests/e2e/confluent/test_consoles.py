@@ -228,11 +228,9 @@ def test_a_console_that_was_closed_after_the_grace_says_so_and_returns(following
     work(screens, manager)
 
 
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", released.LAST])
-@released.FORMER_BRIDGE
-def test_a_console_returns_from_a_manager_of_a_former_release(following, screens, release):
+def test_a_console_returns_from_a_manager_of_the_last_release(following, screens):
     manager = following.servers[1]
-    agent = released.use_released(manager.agent, release=release)
+    agent = released.use_released(manager.agent)
     agent.term()
     manager.process("bridge").term()
     manager.processes["bridge"] = start_bridge(agent)
@@ -241,8 +239,6 @@ def test_a_console_returns_from_a_manager_of_a_former_release(following, screens
         agent.start()
         following.serving()
         work(screens, manager)
-        # The bridge of 0.4.0 leaves dead sessions in confluent 3.15, whose output can garble a new connection. So the
-        # session that makes the node print is opened first.
         with open_keyboard(manager) as keyboard:
             for restarted in (agent, following.agents[0]):
                 restarted.restart()

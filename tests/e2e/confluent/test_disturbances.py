@@ -14,7 +14,7 @@ from harness.confluent.confluents import followers
 from harness.deployment.racks import BREAKS, DELAYS, ENDS_AGENT, HANGS, LOSES_ETCD, POWER, STALLS_AGENT, Racks
 from harness.faults import shipped
 from harness.faults.load import TIMEOUT, Refused, Writer
-from harness.releases.released import FORMER_BRIDGE, use_released
+from harness.releases.released import use_released
 
 # Five servers have the default lease. A neighbour's load would end leases, which is a fault outside the schedule.
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root"), pytest.mark.alone]
@@ -162,26 +162,14 @@ def test_ten_minutes_of_faults_cost_no_write_no_confluent_and_no_console(new_sit
     disturb(shipped.start(new_site, RACKS), 600)
 
 
-def with_release(title, release):
-    """Returns the confluents of a site in which that server has the agent, the bridge and the guard of the release."""
+def with_last_release(title):
+    """Returns the confluents of a site in which that server has the agent, the bridge and the guard of 0.8.0."""
     def downgrade(server):
         if server.title == title:
-            server.helper_program = use_released(server.agent, release=release).program
+            server.helper_program = use_released(server.agent).program
     return followers(downgrade)
 
 
 @pytest.mark.takes(240)
-@pytest.mark.parametrize("title", ["mgt2", "sn1"])
-@FORMER_BRIDGE
-def test_faults_beside_a_member_of_0_5_0_cost_only_its_own_installers(new_site, title):
-    disturb(shipped.start(new_site, RACKS, confluent=with_release(title, "0.5.0")), 180)
-
-
-@pytest.mark.takes(240)
-@FORMER_BRIDGE
-def test_faults_beside_a_member_of_a_former_release_cost_only_its_own_confluent(new_site):
-    """There are no racks, because release 0.4.0 does not protect fresh keys from a stalled confluent."""
-    site = shipped.start(new_site, confluent=with_release("mgt2", "0.4.0"))
-    # Release 0.4.0 kills its confluent when it loses its lease.
-    with site.servers[1].may_lose("confluent"):
-        disturb(site, 180)
+def test_faults_beside_a_member_of_the_last_release_cost_no_more(new_site):
+    disturb(shipped.start(new_site, RACKS, confluent=with_last_release("mgt2")), 180)

@@ -6,7 +6,6 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.deployment.installer import STEPS, Installer, arm
-from harness.releases import released
 from harness.standins.standin import StandIn
 
 pytestmark = pytest.mark.confluent
@@ -39,10 +38,9 @@ def install_beside(site, agent, program):
 
 
 @pytest.mark.takes(5)
-@pytest.mark.parametrize("old", [False, pytest.param(True, marks=pytest.mark.slow)], ids=["this release", "0.2.0"])
-def test_a_member_that_feeds_works_beside_one_that_is_followed(following, old):
-    """Also with what only newer members write: a user, the site's UUID, a node's key."""
-    agent = released.use_released(following.agent("mgt2", start=False, name="mgt2"), old, "0.2.0")
+def test_a_member_that_feeds_works_beside_one_that_is_followed(following):
+    """Also with what only a following confluent writes: a user, the site's UUID, a node's key."""
+    agent = following.agent("mgt2", start=False, name="mgt2")
     agent.config["hardware"] = {"socket": os.path.join(agent.home, "hardware.sock")}
     following.fed.append(StandIn(agent.config["hardware"]["socket"]))
     assert following.servers[0].control("replay", "create user", {}) is None

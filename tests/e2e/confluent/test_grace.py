@@ -5,6 +5,7 @@ import re
 import pytest
 
 from harness.base.wait import holds_for, wait_until
+from harness.confluent.real import since
 from harness.faults import shipped
 from harness.member.findings import wait_finding, wait_no_finding
 from harness.member.guard import boottime
@@ -99,24 +100,15 @@ def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_ha
 
 
 @pytest.mark.takes(25)
-@pytest.mark.alone
-@released.FORMER_BRIDGE
-def test_the_bridge_of_the_last_release_keeps_consoles_too_and_is_a_finding(site):
+@pytest.mark.slow
+@since(3, 15, why="it refuses the load of that bridge")
+def test_a_bridge_that_is_too_old_is_a_finding(site):
     server = site.servers[1]
     with shipped.terminated("bridge", server):
-        server.helper_program = released.require("0.4.0")[0]
-        # That release refuses the option, and the agent has read it already.
-        del server.agent.config["hardware"]["grace"]
-        server.agent.write_config()
-    server.agent.config["hardware"]["grace"] = GRACE
+        server.helper_program = released.require("0.5.0")[0]
     try:
         wait_finding(server.agent, "bridge_outdated")
         site.serving()
-        shipped.wait_for_consoles(site)
-        with shipped.stalled("etcd", *site.servers):
-            reaches(server, "holding")
-            holds_for(lambda: has_console(server), site.ttl, "the console is open")
-            assert not server.control("offer", "probe")
     finally:
         with shipped.terminated("bridge", server):
             server.helper_program = server.agent.program

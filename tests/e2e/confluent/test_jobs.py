@@ -117,11 +117,11 @@ def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(world, member
 
 
 @pytest.mark.takes(15)
-def test_the_jobs_of_an_older_member_count(world, members):
+def test_the_jobs_of_a_member_of_the_last_release_count(world, members):
     mgt1, mgt2, _ = members
     ok(mgt1, "pause")
     mgt2.term()
-    released.use_released(mgt2, release="0.4.0").start()
+    released.use_released(mgt2).start()
     world.settled(members)
     ok(mgt1, "resume")
     world.hardware["mgt2"].job(FIRMWARE, "n150", "1", "upload")

@@ -256,6 +256,7 @@ def test_master_keys_survive_a_change_of_the_collective_key(site):
     wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id, "the record to be sealed again")
 
 
+@pytest.mark.slow
 def test_an_upgrade_replaces_no_master_key(new_site, each_etcd):
     """Each member of release 0.3.0 has its own key, and a load would interrupt its confluent."""
     site = new_site(etcd=each_etcd, confluent=StandIns()).start(1)

@@ -12,7 +12,6 @@ from harness.member.findings import findings, wait_finding, wait_no_finding
 from harness.network.firewall import on
 from harness.network.networks import Namespaces
 from harness.network.second_network import add_campus, add_network, campus_address
-from harness.releases.released import use_released
 
 RETURN = 30  # seconds in which a server uses its home again
 
@@ -196,30 +195,6 @@ def test_a_member_without_a_route_is_not_sent_to_the_firewall(new_site):
     sn1.restart()
     remedy = wait_finding(mgt1, "member_port", deadline=EVENTUALLY)["remedy"]
     assert "add a route to 172.17.0.1" in remedy and "firewall" not in remedy and "nft" not in remedy, remedy
-
-
-@pytest.mark.takes(90)
-@pytest.mark.usefixtures("short_leases")
-def test_a_site_of_0_7_0_gets_its_homes_and_can_go_back(new_site):
-    site = new_site(network=Namespaces(), confluent=None)
-    heads = site.grown(3, prepare=lambda agent: use_released(agent, release="0.7.0"))
-    sn1 = site.add(heads[0], "sn1", "-n", prepare=lambda agent: use_released(agent, release="0.7.0"))
-    servers, upgraded = [*heads, sn1], [heads[0], heads[1], sn1]
-    add_campus(heads)
-    for server in upgraded:
-        use_released(server, False).restart()
-    wait_homes(upgraded)
-    power_cut(site, servers, heads[:2])
-    for head in heads[:2]:
-        wait_substitute(head)
-    for head in heads[:2]:
-        head.host.readdress(head.host.ip)
-    site.settled(servers)
-    assert site.wait_voters(3) and [listens_at(head) for head in heads] == [head.host.ip for head in heads]
-    for server in upgraded:
-        use_released(server, release="0.7.0").restart()
-    site.settled(servers)
-    sn1.run("nodedefine n1")
 
 
 @pytest.mark.takes(60)

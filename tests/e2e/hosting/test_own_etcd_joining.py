@@ -15,7 +15,6 @@ from harness.base.wait import wait_until
 from harness.etcd import detached
 from harness.etcd.hosting import BuiltIn
 from harness.network.networks import Namespaces
-from harness.releases.released import use_released
 from harness.standins.standin import StandIn
 
 STANDALONE = "Collective mode not enabled on this system"
@@ -221,19 +220,6 @@ def test_a_server_whose_etcd_is_too_old_is_named(new_site):
     assert answer.rc == 0 and "too old" in answer.err, answer
     site.settled([mgt1, mgt2])
     wait_until(lambda: "mgt2 can't host the" in mgt1.collective("show").err, "show to name mgt2")
-
-
-@pytest.mark.slow
-def test_a_member_of_release_0_1_is_told_to_upgrade(new_site):
-    site = new_site(confluent=None)
-    mgt1, token = site.found()
-    mgt2 = use_released(site.agent("mgt2", start=False))
-    mgt2.config["etcd"] = {}
-    del mgt2.config["paths"]["etcd_dir"]
-    mgt2.start()
-    answer = mgt2.join(mgt1, token)
-    assert answer.rc == 1 and "upgrade it there to" in answer.err, answer
-    assert mgt1.raw_show()["offline"] == []
 
 
 def test_the_command_for_the_firewall_opens_what_a_join_needs(new_site):

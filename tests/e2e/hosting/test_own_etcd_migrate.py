@@ -14,7 +14,6 @@ from harness.etcd import detached
 from harness.etcd.hosting import External, Migrating
 from harness.faults.load import Writer
 from harness.network.networks import Namespaces
-from harness.releases.released import use_released
 
 MIGRATION, MOVED = "etcd/migration", "etcd/moved"
 MOVE_GAP = 30  # seconds: writes are refused from the start of a migration until all members have switched
@@ -374,18 +373,3 @@ def test_an_etcd_that_was_left_is_not_used_again(moving):
     mgt1.collective("adopt")
     wait_until(mgt1.is_active, "mgt1 to be back")
     assert mgt1.run("nodelist") == ""
-
-
-@pytest.mark.takes(20)
-@pytest.mark.slow
-def test_a_member_of_release_0_1_is_named(moving):
-    site = moving()
-    mgt1, token = site.found()
-    old = use_released(site.agent("mgt2", start=False))
-    for option in ("program", "supervisor"):
-        del old.config["etcd"][option]
-    del old.config["paths"]["etcd_dir"]
-    old.start()
-    assert old.join(mgt1, token).rc == 0
-    site.settled([mgt1, old])
-    refused(mgt1, "own", "runs on mgt2, can't switch to another etcd: upgrade it there")

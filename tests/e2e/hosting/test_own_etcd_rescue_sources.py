@@ -9,7 +9,6 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.etcd.cluster import etcd_binary
-from harness.releases import released
 
 DATABASE = ("data", "member", "snap", "db")
 
@@ -127,41 +126,3 @@ def test_a_cache_that_is_older_than_the_rescued_data_is_not_saved(new_site):
     mgt2.power_on()
     wait_until(lambda: mgt2.has_quorum() and "new" in mgt2.run("nodeattrib n1 info.note"), "mgt2 to follow")
     wait_until(lambda: not saved_caches(mgt2) and not notices(mgt2), "mgt2 to drop its cache")
-
-
-@pytest.mark.takes(50)
-@pytest.mark.usefixtures("short_leases")
-def test_a_survivor_of_the_former_release(new_site, tmp_path):
-    """It reports the revision of its cache as that of its database."""
-    site = new_site(confluent=None)
-    mgt1, mgt2 = members = site.grown(2)
-    mgt1.run("nodedefine n1")
-    site.saved(members)
-    mgt1.power_off()
-    shutil.copytree(mgt1.etcd_path("data"), tmp_path / "older")
-    mgt1.power_on()
-    site.settled(members)
-    mgt1.run("nodedefine n2")
-    site.saved(members)
-    for member in members:
-        member.power_off()
-    shutil.rmtree(mgt1.etcd_path("data"))
-    shutil.copytree(tmp_path / "older", mgt1.etcd_path("data"))
-    for member in members:
-        shutil.rmtree(member.etcd_path("snapshots"), ignore_errors=True)
-    released.use_released(mgt2, True, "0.2.0")
-    mgt1.use_programs(programs(tmp_path / "3.4", "3.4.23", "etcdctl"))
-    for member in members:
-        member.power_on()
-
-    def refused():
-        answer = mgt1.collective("rescue", stdin="\n")
-        assert "mgt2 may have newer data" in answer.out and "dump --without-quorum" in answer.out, answer
-        return True
-    wait_until(refused, "mgt1 to doubt")
-    assert "mgt2 may have newer data" in mgt1.collective("rescue", "-y").err
-    answer = mgt2.collective("rescue", "-y")
-    assert answer.rc == 0, answer
-    mgt1.install("default")
-    site.settled(members)
-    assert mgt1.run("nodelist") == "n1\nn2\n" and not saved_caches(mgt1)

@@ -12,7 +12,6 @@ from harness.base.tls_policy import CONFIGURATION, ONLY_256, ONLY_TLS13, SUITE_1
 from harness.base.wait import wait_until
 from harness.confluent.confluents import StandIns
 from harness.etcd.hosting import External
-from harness.releases import released
 
 AES_128, AES_256, CHACHA = (
     f"ECDHE-ECDSA-{name}" for name in ("AES128-GCM-SHA256", "AES256-GCM-SHA384", "CHACHA20-POLY1305"))
@@ -79,18 +78,6 @@ def test_remote_commands_obey_the_cipher_list(new_site, each_etcd, policy):
         settings.write_text(text, "utf-8")
         assert not accepted(server.agent), text
     server.process("bridge").wait_for_line("invalid cipher_list 'AES265'")
-
-
-def test_the_suite_of_a_former_release_is_accepted_until_its_upgrade(new_site, policy):
-    policy(ONLY_256)
-    world = new_site(etcd=External(), confluent=None)
-    new = world.agent("mgt1", name="mgt1")
-    old = released.use_released(world.agent("mgt2", start=False, name="mgt2"), True, "0.4.0").start()
-    assert old.join(new, new.invite("mgt2")).rc == 0
-    world.settled([new, old])
-    assert reach_each_other(new, old)
-    released.use_released(old, False).restart()
-    wait_until(lambda: accepted(new, *MEMBER) == {SUITE_256}, "the exception to end")
 
 
 def test_the_built_in_etcd_works_under_a_strict_policy(new_site, policy):

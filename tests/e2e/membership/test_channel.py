@@ -6,7 +6,6 @@ import pytest
 from harness.base.wait import wait_until
 from harness.confluent.hardware import with_programs
 from harness.member.wire import Closed
-from harness.releases import released
 
 
 @pytest.fixture(name="members")
@@ -104,23 +103,3 @@ def test_a_deleted_member_is_cut_off(members, world):
     assert "its key does not belong to any member" in connections(members[0])["error"]
     members[0].process.wait_for_line("refused a connection from 127.0.0.1:")
     world.settled(members[:2])
-
-
-@pytest.mark.slow
-@pytest.mark.takes(10)
-def test_a_member_of_release_0_1_0(members, world):
-    """It can't be asked, and says what it always said; nothing else changes. Both versions invite each other."""
-    old = released.use_released(world.agent("mgt4", start=False))
-    del old.config["hardware"]
-    old.start()
-    assert old.join(members[0], members[0].invite("mgt4")).rc == 0
-    new = world.agent("mgt5")
-    assert new.join(old, old.invite("mgt5")).rc == 0
-    world.settled([*members, old, new])
-    manage([*members, old])
-    assert "collectived on mgt4 is too old to accept requests from other members: upgrade it" in power(members[0], "n4")
-    assert power(members[0], "n2") == "on"
-    assert old.request("retrieve", "/nodes/n1/power/state")[0]["errorcode"] == 404
-    released.use_released(old, False).restart()
-    world.settled([*members, old, new])
-    assert "too old" not in power(members[0], "n4")

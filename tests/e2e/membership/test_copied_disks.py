@@ -110,8 +110,6 @@ def test_members_of_release_0_2_that_share_a_key_are_reported_and_can_be_separat
     site.settled([mgt1, mgt2])
     answer = mgt1.collective("show", "--check")
     assert answer.rc == 1 and "mgt1 and mgt2 have the same key" in answer.out, answer
-    answer = with_key_of(site, mgt1, "mgt3", released=True).join(mgt1, mgt1.invite("mgt3"))
-    assert answer.rc == 1 and "privkey.pem as the member mgt1" in answer.err and "gencert" in answer.err, answer
     delete(mgt1, mgt2)
     assert site.etcd.list(site.key("etcd/revoked/")) == []
     mgt1.restart()

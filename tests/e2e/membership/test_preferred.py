@@ -5,9 +5,8 @@ import json
 
 import pytest
 
-from harness.base.wait import holds_for, wait_until
+from harness.base.wait import wait_until
 from harness.member.findings import findings, wait_finding, wait_no_finding
-from harness.releases import released
 
 PREFERRED = "collective.preferredmanager"
 ON_MGT1 = "collective.manager=mgt1 collective.managercandidates=mgt1,mgt2,mgt3"
@@ -95,29 +94,11 @@ def test_a_noderange_limits_a_rebalancing_and_status_says_when_one_is_due(world)
     wait_no_finding(mgt2, "rebalance_due")
 
 
-@pytest.mark.takes(10)
-def test_an_older_member_ignores_neither_a_noderange_nor_a_preference(world):
-    old, new = members = world.collective(2)
-    old.term()
-    old.program, _ = released.require("0.4.0")
-    new.term()
-    old.start()
-    wait_until(lambda: world.acting_leaders([old]), "the older member to lead")
-    new.start()
-    assert world.settled(members) is old
-    new.run(f"nodedefine n1-n8 {ON_MGT1}")
-    assert "older than this command" in refused(old, "rebalance", "n8")
-    assert "older than this command" in refused(old, "rebalance", "--unmanaged", "n8")
-    assert "the leader mgt1 is too old to rebalance with a noderange" in refused(new, "rebalance", "n8")
-    new.run(f"nodeattrib n1 {PREFERRED}=mgt1")
-    assert f"too old to rebalance with {PREFERRED}" in refused(new, "rebalance")
-
-    # The older member may become the leader after the order was given.
+def test_an_order_as_former_releases_have_stored_it_is_carried_out(world):
+    mgt1, _ = world.collective(2)
+    mgt1.run(f"nodedefine n1-n8 {ON_MGT1}")
     world.etcd.put(world.key("rebalance"), json.dumps({"strict_id": "x", "noderange": "n8", "left": "9"}))
-    old.knows(world.etcd.revision())
-    holds_for(lambda: loads(world) == {"mgt1": 8}, 1, "no node moves")
-    ok(old, "resign")
-    wait_until(lambda: world.etcd.get(world.key("rebalance")) is None, "the newer leader to carry it out")
+    wait_until(lambda: world.etcd.get(world.key("rebalance")) is None, "the leader to carry it out")
     assert loads(world) == {"mgt1": 7, "mgt2": 1} and world.managers()["n8"] == "mgt2"
 
 

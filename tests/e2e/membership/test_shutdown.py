@@ -166,8 +166,8 @@ def test_without_a_guard_confluent_stops_serving_before_the_lease_ends(new_site,
 
 
 @pytest.mark.takes(20)
-def test_a_leader_of_release_0_2_0_moves_the_nodes_and_a_silent_etcd_holds_nothing_up(world):
-    mgt1 = released.use_released(world.agent("mgt1", start=False, name="mgt1"), release="0.2.0").start()
+def test_a_leader_of_the_last_release_moves_the_nodes_and_a_silent_etcd_holds_nothing_up(world):
+    mgt1 = released.use_released(world.agent("mgt1", start=False, name="mgt1")).start()
     mgt2, mgt3 = world.add(mgt1, "mgt2"), world.add(mgt1, "mgt3")
     assert world.settled([mgt1, mgt2, mgt3]) is mgt1
     define(mgt2, mgt3)

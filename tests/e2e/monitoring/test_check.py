@@ -19,7 +19,6 @@ from harness.deployment.deploying import DeadMount, Deployers, run
 from harness.etcd import detached
 from harness.member.findings import wait_finding, wait_no_finding
 from harness.network.keepalived import HEALTH, mount_configuration
-from harness.releases import released
 
 pytestmark = pytest.mark.confluent
 
@@ -343,20 +342,15 @@ def test_what_is_installed_and_what_root_may_not_read(dep):
 
 
 @pytest.mark.takes(4)
-@pytest.mark.slow
-def test_a_member_of_release_0_2_0_or_one_that_is_down_is_never_ok(world):
+def test_a_member_that_is_down_is_never_ok(world):
     first, _ = world.found()
     assert check(first)["ok"] and set(results(check(first)).values()) == {"ok", "skipped"}
-    old = released.use_released(world.agent("mgt2", start=False, name="mgt2"), True, "0.2.0").start()
-    assert old.join(first, first.invite("mgt2")).rc == 0
-    world.settled([first, old])
+    second = world.add(first, "mgt2")
+    world.settled([first, second])
+    second.kill()
     report = check(first)
-    expect_finding("unchecked", report, "mgt2", "too old")
     assert not report["ok"] and results(report)["files"] == "unknown"
-    answer = first.collective("check", "--socket", old.socket)
-    assert answer.rc == 3 and "too old for collective check" in answer.err
-    old.kill()
-    expect_finding("unchecked", check(first), "mgt2")
+    expect_finding("unchecked", report, "mgt2")
 
 
 @pytest.mark.takes(25)

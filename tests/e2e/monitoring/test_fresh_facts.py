@@ -12,7 +12,6 @@ from harness.base.wait import wait_until
 from harness.etcd.hosting import External
 from harness.etcd.traffic import Traffic
 from harness.member.edits import content, option
-from harness.releases.released import use_released
 
 
 def warnings(member):
@@ -96,15 +95,6 @@ def test_an_unchanged_password_is_not_hashed_again(new_site):
     before = Traffic.of(site).logins
     assert not why_no_start(mgt1, "mgt1") and not warnings(mgt1)
     assert Traffic.of(site).logins == before > 0
-
-
-@pytest.mark.slow
-def test_a_former_release_counts_with_what_it_has_shared(world):
-    mgt1, token = world.found()
-    mgt2 = use_released(world.agent("mgt2", start=False), release="0.4.0").start()
-    assert mgt2.join(mgt1, token).rc == 0
-    wait_ok(mgt1)
-    wait_ok(use_released(mgt2, False))
 
 
 def cut_short(path):

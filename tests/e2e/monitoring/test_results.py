@@ -1,8 +1,6 @@
 """Status judges a member by what becomes of its nodes."""
 
 import os
-import pathlib
-import re
 import time
 
 import pytest
@@ -11,13 +9,11 @@ from harness import EVENTUALLY
 from harness.base.ports import free_port
 from harness.base.small_disk import SIZE
 from harness.base.wait import holds_for, wait_until
-from harness.confluent.confluents import followers
 from harness.confluent.real import BMC_PASSWORD
 from harness.etcd.hosting import LONG_TTL
 from harness.faults import results, shipped
 from harness.member.findings import findings, wait_finding, wait_no_finding
 from harness.member.wire import Session
-from harness.releases import released
 
 pytestmark = pytest.mark.needs("root")
 
@@ -293,38 +289,3 @@ def test_an_expression_without_a_value_is_stored_with_a_warning_and_reported(new
     wait_no_finding(member, "broken_attributes")
     assert "power.ps1.pdu" in warning("nodeattrib n2 power.ps1.pdu=pdu{rack}")
     assert "power.ps1.pdu of n2" in wait_finding(member, "broken_attributes")["text"]
-
-
-def with_former_bridge(server):
-    """Its logdirectory has logs from before it followed, and its agent sees confluent's default folder."""
-    settings = pathlib.Path(server.folder, "service.cfg")
-    settings.write_text(re.sub("logdirectory = .*", r"\g<0>/moved", settings.read_text("ascii")), "ascii")
-    (server.confluent.logs / "moved/consoles").mkdir(parents=True)
-    server.system.run("mount", "-n", "--bind", server.confluent.logs, "/var/log/confluent")
-    server.helper_program = released.require("0.5.0")[0]
-
-
-@pytest.mark.real_confluent
-@pytest.mark.takes(90)
-@released.FORMER_BRIDGE
-def test_consoles_that_a_bridge_of_0_5_0_has_sent_to_the_default_folder_count(new_site):
-    site = new_site(confluent=followers(with_former_bridge), status={"listen": f"127.0.0.1:{free_port()}"}).start(2)
-    mgt1 = site.servers[0]
-
-    def log_has(word):
-        site.confluents.serial.print(word)
-        return word in mgt1.agent.collective("console-log", "n1").out
-
-    wait_until(lambda: log_has("before"), "the line", every=1)
-    assert b"before" in (mgt1.confluent.logs / "consoles/n1").read_bytes()
-    wait_until(lambda: "collective_consoles 1" in metrics(mgt1), "mgt1 to know its console")
-    assert "collective_consoles_down 0" in metrics(mgt1)
-    mgt1.helper_program = mgt1.agent.program
-    for name in ("confluent", "bridge"):
-        mgt1.process(name).kill()
-    mgt1.revive()
-    site.serving()
-    site.run("nodeattrib n1 collective.manager=mgt1")
-    wait_until(lambda: log_has("after"), "the line", every=1)
-    assert b"after" in (mgt1.confluent.logs / "moved/consoles/n1").read_bytes()
-    assert re.search("before.*after", mgt1.agent.collective("console-log", "n1").out, re.S)

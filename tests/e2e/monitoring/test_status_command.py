@@ -10,7 +10,6 @@ import pytest
 from harness import EVENTUALLY
 from harness.base.terminal import on_terminal, read_until
 from harness.base.wait import wait_until
-from harness.releases import released
 from harness.standins.standin import StandIn
 
 NO_QUORUM = "1 of 3 voters would be left, and 2 are needed"
@@ -197,18 +196,3 @@ def assert_degraded(mgt2, mgt3):
     assert drained.rc == 0 and drained.err.endswith(
         f"Warning: stopping mgt3 would lose quorum: {NO_QUORUM} (mgt1 is offline)\n"), drained
     assert mgt2.collective("undrain", mgt3.title).rc == 0
-
-
-@pytest.mark.slow
-def test_beside_release_0_2_0(world):
-    mgt1, token = world.found()
-    old = released.use_released(world.agent("mgt2", start=False), release="0.2.0")
-    old.start()
-    assert old.join(mgt1, token).rc == 0
-    allows(mgt1, "mgt1")
-    old.command = mgt1.command
-    for words in (["status"], ["status", "--can-stop", "mgt1"]):
-        answer = old.collective(*words)
-        assert answer.rc == 1 and "older than this command: run systemctl restart collectived" in answer.err, answer
-    old.term()
-    assert can_stop(mgt1, "mgt1") == ["no_member", "not_ready"]

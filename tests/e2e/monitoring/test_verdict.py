@@ -10,7 +10,6 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.member.findings import PROMPTLY, findings, wait_finding, wait_no_finding
-from harness.releases.released import use_released
 
 
 def wait_check(member, status, line):
@@ -171,19 +170,3 @@ def test_two_servers_are_ok_while_the_learner_answers(new_site):
     wait_finding(mgt1, "etcd_learner", about="mgt2")
     etcd.signal(signal.SIGCONT)
     wait_check(mgt1, 0, line)
-
-
-@pytest.mark.slow
-def test_beside_release_0_2_0(world):
-    mgt1, token = world.found()
-    mgt2 = use_released(world.agent("mgt2", start=False), release="0.2.0").start()
-    assert mgt2.join(mgt1, token).rc == 0
-    assert "release 0.2.0" in wait_finding(mgt1, "unreported", about="mgt2")["text"]
-    with open(os.path.join(mgt1.state_dir, "copy", "saved-20261223-125803-r5120"), "w", encoding="utf-8"):
-        key = wait_until(lambda: world.etcd.get(world.key("status/mgt1")), "mgt1 to share a finding")
-    mgt2.knows(key.mod_revision)
-    assert mgt2.raw_show(True)["counters"]["odd_keys"] == 0
-    # the package is upgraded before the agent is restarted
-    wait_check(use_released(mgt2, False), 0, "OK - mgt1 leads, 2 members are active")
-    mgt2.restart()
-    wait_no_finding(mgt1, "unreported")

@@ -26,7 +26,6 @@ from harness.confluent.hardware import managed, with_programs
 from harness.etcd.hosting import External
 from harness.manual.browser import DIRECT, Browser
 from harness.member.findings import wait_finding, wait_no_finding
-from harness.releases.released import use_released
 
 RULES = os.path.join(TOP, "etc/prometheus-alerts.yml")
 MARKUP = "<img src=x onerror=alert(1)> <b>\"new\" & 'disks'</b></script>"
@@ -238,10 +237,7 @@ def test_the_error_of_confluent_in_a_failover_is_not_served(servers):
 
 @pytest.mark.takes(10)
 def test_only_failures_count_and_history_has_each_going(world):
-    """A member and a command of release 0.3.0 are not disturbed by the entries."""
     mgt1, mgt2 = world.collective(2)
-    old = use_released(world.agent("mgt3", start=False), release="0.3.0").start()
-    assert old.join(mgt1, mgt1.invite("mgt3")).rc == 0
     listen(mgt1)
     expected = []
 
@@ -270,9 +266,6 @@ def test_only_failures_count_and_history_has_each_going(world):
                      {"failovers_total": 1, "unplanned_failovers_total": 0, failures: 0, down: 1})
     goes_and_returns(crash, "its lease ended",
                      {"failovers_total": 2, "unplanned_failovers_total": 1, failures: 1, down: 0})
-    assert old.raw_show(True)["counters"]["odd_keys"] == 0 and old.history("failover")
-    mgt1.command = old.command
-    assert mgt1.history("offline", "returned")[2:] == ["offline: mgt2: its lease ended", "returned: mgt2"]
 
 
 def is_refused(port):

@@ -2,7 +2,6 @@
 
 import json
 import os
-import subprocess
 
 import pytest
 
@@ -11,7 +10,6 @@ from harness.member.config_dump import FILE, dump
 from harness.member.config_dump import make_mgt1  # noqa: F401 (a fixture)
 from harness.member.users import ask, catch_up, stored
 from harness.member.users import make_members  # noqa: F401 (a fixture)
-from harness.releases import released
 
 EXPECTED = """{
     "nodegroups": {
@@ -93,15 +91,6 @@ def test_it_is_not_mixed_with_a_backup(mgt1, tmp_path):
         assert "can't share a folder" in collective(mgt1, "dump", str(folder), option, "--force", rc=1).err
         assert sorted(os.listdir(folder)) == before
     assert "neither secrets nor keys" in collective(mgt1, "dump", str(config), "--config", "-u", rc=1).err
-
-
-def test_the_last_release_refuses_it(mgt1, tmp_path):
-    """It would delete the secrets, because the file has none."""
-    dump(mgt1, tmp_path)
-    _, command = released.require("0.3.0")
-    done = subprocess.run([command, "-s", mgt1.socket, "restore", tmp_path, "--replace"], capture_output=True,
-                          text=True, check=False)
-    assert done.returncode == 1 and "main.json: No such file" in done.stderr, done
 
 
 @pytest.mark.parametrize("mode", ["--merge", "--replace"])

@@ -6,7 +6,6 @@ import json
 import pytest
 
 from harness.base.wait import wait_until
-from harness.releases.released import use_released
 
 
 def remove_singly(member, count):
@@ -80,20 +79,9 @@ def test_members_nodes_and_restores(world, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.takes(20)
-def test_a_leader_of_release_0_2_0_is_not_disturbed(world):
-    old = use_released(world.agent("mgt1", start=False, name="mgt1"), release="0.2.0").start()
-    token = old.invite("mgt2")
-    new = world.agent("mgt2")
-    assert new.join(old, token).rc == 0
-    world.settled([old, new])
-    world.add(new, "mgt3")
+def test_the_oldest_removals_are_deleted(world):
+    _, mgt2 = world.collective(2)
     fill(world, 990)
-    remove_singly(new, 30)
-    wait_until(lambda: len(world.etcd.list(world.key("removals/"))) == 1000, "mgt2 to delete the oldest")
-    assert new.history("removed")[-1] == "removed: 1 node (f30) was removed by root on mgt2"
-    assert len(new.history("leader", "invited", "joined")) == 3
-    assert old.history() == new.history("leader")
-    assert old.raw_show(True)["counters"]["odd_keys"] == 0 and "can't be read" not in old.text
-    # the command of the release, with the new agent
-    new.command = old.command
-    assert "joined: mgt3 by root on mgt2: its address is 127.0.0.1" in new.history()
+    remove_singly(mgt2, 30)
+    wait_until(lambda: len(world.etcd.list(world.key("removals/"))) == 1000, "the oldest to be deleted")
+    assert mgt2.history("removed")[-1] == "removed: 1 node (f30) was removed by root on mgt2"

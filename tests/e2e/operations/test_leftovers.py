@@ -2,10 +2,7 @@
 
 import shlex
 
-import pytest
-
 from harness.base.wait import wait_until
-from harness.releases import released
 
 
 def warnings(answer):
@@ -66,13 +63,3 @@ def test_the_command_after_a_deletion_has_all_nodes_of_an_irregular_list(world):
     said = warnings(mgt1.collective("delete", "mgt2"))[0]
     mgt1.run(*shlex.split(said.split("run: ")[1]))
     assert mgt1.run("nodeattrib everything collective.managercandidates").count(": mgt1\n") == 120
-
-
-@pytest.mark.slow
-def test_an_older_agent_does_not_take_an_assignment_for_a_rebalancing(world):
-    program, _ = released.require("0.2.0")
-    old = world.agent("mgt1", name="mgt1", start=False)
-    old.program = program
-    old.start()
-    answer = old.collective("rebalance", "--unmanaged")
-    assert (answer.rc, answer.out) == (1, "") and "older than this command" in answer.err, answer

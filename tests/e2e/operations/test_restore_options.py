@@ -2,15 +2,11 @@
 
 import json
 import os
-import subprocess
 
 import pytest
 
-from harness import EVENTUALLY
 from harness.base.terminal import at_terminal, finish, read_until
-from harness.member.agent import COMMAND
 from harness.member.backup import collective, load, save
-from harness.releases.released import use_released
 
 SECRET = "secret.hardwaremanagementpassword"
 NOTHING = "Would change nothing; nothing was written\n"
@@ -218,23 +214,3 @@ def test_the_list_counts_the_nodes(mgt1):
     os.truncate(mgt1.etcd_path("snapshots", fewer), 4096)
     rows = {line.split()[0]: line for line in collective(mgt1, "snapshot", "--list").out.splitlines()}
     assert rows[full].endswith("  21  mgt1") and rows[fewer].endswith("  ?  mgt1 (truncated)")
-
-
-@pytest.mark.parametrize("release", ["0.3.0", pytest.param("0.1.0", marks=pytest.mark.slow)])
-def test_an_older_agent_restores_nothing(world, mgt1, tmp_path, release):
-    (tmp_path / "config").mkdir()
-    folder, config = dump(mgt1, tmp_path, "--unprotected"), dump(mgt1, tmp_path / "config", "--config")
-    old = use_released(world.agent("old", start=False, name="old"), release=release).start()
-    old.invite("other")
-    old.run("nodedefine mine")
-    file = mgt1.etcd_path("snapshots", snapshot(mgt1))
-    for args in ((folder, "--replace", "--dry-run"), (folder, "--only", "n1"), (folder, "--merge", "--keep-managers"),
-                 (config, "--merge"), (file, "--replace", "--dry-run"), (file, "--only", "n1")):
-        done = subprocess.run([COMMAND, "-s", old.socket, "restore", *args], capture_output=True, text=True,
-                              timeout=EVENTUALLY, check=False)
-        assert done.returncode == 1 and "collectived is too old" in done.stderr, done
-    assert old.run("nodelist") == "mine\n"
-    pid, terminal = at_terminal(old, folder, "--replace")
-    read_until(terminal, b"too old to list it\r\nContinue (y/n)? ")
-    os.write(terminal, b"y\n")
-    assert finish(pid, terminal, b"deleted 1 node")[0] == 0

@@ -10,7 +10,6 @@ import pytest
 from harness.base.wait import wait_until
 from harness.etcd.hosting import BuiltIn
 from harness.member.backup import collective, load
-from harness.releases.released import use_released
 
 SECRET = "secret.hardwaremanagementpassword"
 RESTORED = "restored 3 nodes and 3 groups; restored 1 user and 0 user groups\n"
@@ -259,21 +258,3 @@ def test_the_list_shows_what_the_servers_have(new_site):
     assert name not in answer.out and "Cannot list the snapshots on mgt2: it does not answer" in answer.out
     assert "the collective has no quorum" in refused(third, "snapshot")
     assert row_of(third, make(third, "--without-quorum"))["servers"] == ["mgt3"]
-
-
-@pytest.mark.takes(30)
-def test_beside_a_member_of_release_0_2_0(new_site):
-    site = new_site(confluent=None)
-    old = use_released(site.agent("mgt1", start=False, name="mgt1"), release="0.2.0").start()
-    old.run(f"nodedefine n1-n3 {SECRET}=hunter2")
-    daily = wait_until(lambda: [name for name in os.listdir(old.etcd_path("snapshots")) if name.startswith("mgt1@")]
-                       if os.path.isdir(old.etcd_path("snapshots")) else None, "the daily snapshot")[0]
-    with site.set_up():
-        new = site.add(old, "mgt2")
-    site.settled([old, new])
-    assert row_of(new, make(new))["servers"] == ["mgt2"]
-    assert not [name for name in os.listdir(old.etcd_path("snapshots")) if name.endswith("-manual")]
-    assert "Cannot list the snapshots on mgt1: it runs collectived 0.2.0" in collective(new, "snapshot", "-l").out
-    new.wipe()
-    collective(new, "restore", old.etcd_path("snapshots", daily))
-    assert collective(new, "secret", "get", "n3", SECRET).out == "hunter2\n"

@@ -13,7 +13,6 @@ from harness.base.wait import wait_until
 from harness.etcd import detached
 from harness.etcd.hosting import BuiltIn
 from harness.faults.load import GAP, TIMEOUT, Load, Refused, Writer
-from harness.releases import released
 
 
 def ok(member, *words):
@@ -147,21 +146,9 @@ def test_of_three_servers_one_holds_the_stop(new_site):
 
 
 @pytest.mark.takes(10)
-def test_an_older_member_keeps_a_stop_and_grants_none(world):
-    mgt1, mgt2 = world.collective(2)
-    old = released.use_released(world.agent("mgt3", start=False), release="0.3.0")
-    old.start()
-    assert old.join(mgt1, mgt1.invite("mgt3")).rc == 0
+def test_a_deleted_holder_takes_the_turn_of_nobody(world):
+    mgt1, mgt2, _ = world.collective(3)
     assert not stop(mgt1, "mgt2", "--timeout", "1m")
-    all_know(world, [old])
-    ok(old, "drain", "mgt2", "--force")
-    assert holders(world) == {"mgt2"}
-    old.command = mgt1.command
-    refused = old.collective("drain", "mgt3", "--stop", "--timeout", "1h")
-    assert refused.rc == 1 and "older than this command" in refused.err, refused
-    assert not world.etcd.get(world.key("drains/mgt3"))
-
-    # a deleted holder takes nobody's turn
     mgt2.term()
     wait_until(lambda: mgt1.collective("delete", "mgt2").rc == 0, "mgt2 to be deleted", every=0.5)
     assert not stop(mgt1, "mgt3")

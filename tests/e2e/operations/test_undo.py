@@ -390,7 +390,8 @@ def test_nothing_watches_from_far_behind(new_site):
 
 
 @pytest.mark.takes(15)
-@pytest.mark.parametrize("release", ["0.4.0", pytest.param("0.5.0", marks=pytest.mark.slow), "0.6.0"])
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0"])
 def test_commands_of_a_former_release_are_undone(new_site, release):
     site = new_site(etcd=External(), confluent=None)
     old = use_released(site.agent("mgt1", start=False, name="mgt1"), release=release).start()

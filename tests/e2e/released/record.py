@@ -140,7 +140,7 @@ def collective():
     members = {}
     for name in released.MEMBERS:
         agent = released.use_released(world.agent(
-            name, start=False, proxied=False, name=name if name == "mgt1" else None))
+            name, start=False, proxied=False, name=name if name == "mgt1" else None), release="0.1.0")
         agent.start()
         if members:
             token = members["mgt1"].invite(name)
@@ -188,7 +188,7 @@ def record(world, members):
 
 
 def main():
-    assert released.programs(), "RELEASED names no folder with the programs of the release"
+    assert released.programs("0.1.0"), "RELEASED names no folder with the programs of the release"
     world, members = collective()
     try:
         found = record(world, members)

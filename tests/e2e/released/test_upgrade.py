@@ -1,4 +1,4 @@
-"""What release 0.1.0 stored opens whole, and its members run beside today's while a collective is upgraded."""
+"""What release 0.1.0 stored opens whole."""
 
 import base64
 import json
@@ -8,7 +8,6 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.etcd.hosting import External
-from harness.member.agent import AGENT
 from harness.releases import released
 from harness.releases.answers import ask, bundle_format, check_answers, check_secrets, told
 
@@ -105,105 +104,3 @@ def test_a_backup_is_restored(world, recorded, tmp_path):
     assert (got.rc, got.err.splitlines()[1:]) == (0, [
         "1 secret or hash was left out", "Changed: r1u02: custom.nodesecret.Door"]), got
     check_secrets(agent, recorded)
-
-
-# ---- both versions beside each other ----
-
-
-def is_released(agent):
-    return agent.program != AGENT
-
-
-EVERYTHING = (
-    ["nodeattrib", "everything,-r1u02", "--json"], ["nodegroupattrib", "compute"], ["nodelist", "nested"],
-    ["collective", "nodes"], ["collective", "candidates", "n1,n12"],
-    ["collective", "secret", "get", "n1", "secret.hardwaremanagementpassword"],
-    ["collective", "secret", "get", "n2", "custom.nodesecret.bios"],
-    ["collective", "secret", "get", "n3", "secret.snmpcommunity"])
-
-
-def agree(members):
-    """All of them give the same answers."""
-    def same():
-        for question in EVERYTHING:
-            answers = {told(agent, *question) for agent in members}
-            if len(answers) != 1:
-                raise AssertionError(f"{question}: {answers}")
-        # a release has only some of the kinds
-        entries = [json.loads(told(agent, "collective", "history", "--json", "-n", "0"))["history"]
-                   for agent in members]
-        kinds = set.intersection(*({entry["kind"] for entry in one} for one in entries))
-        entries = [[entry for entry in one if entry["kind"] in kinds] for one in entries]
-        assert "leader" in kinds and all(one == entries[0] for one in entries), entries
-        return True
-    wait_until(same, "all members to say the same")
-
-
-def change_the_key(agent, members):
-    told(agent, "collective", "rekey")
-    wait_until(lambda: {"idle"} == {m.machines()["rekey"]["state"] for m in members}, "the new key to be everybody's")
-
-
-def lose(leader, members):
-    """The leader dies, with nodes of its own, and comes back; who leads then."""
-    told(leader, "nodeattrib", "n1-n4", f"collective.manager={leader.title}")
-    others = [agent for agent in members if agent is not leader]
-    leader.kill()
-    left = f"n1-n4@collective.manager={leader.title}"
-    wait_until(lambda: not any(told(agent, "nodelist", left) for agent in others), "its nodes to have other managers")
-    leader.start()
-    return leader.world.settled(members)
-
-
-def write_on_each(members, stage):
-    """Each writes a secret that all can read then."""
-    for agent in members:
-        told(agent, "nodeattrib", "n5", f"custom.nodesecret.{agent.title}={stage}{{node}}")
-    wait_until(lambda: all(
-        ask(agent, "collective", "secret", "get", "n5", f"custom.nodesecret.{other.title}")[1] ==
-        f"{stage}{{node}}\n" for agent in members for other in members), "the new secrets to be known")
-
-
-def invite(inviter, title, released_one):
-    """A server of one version joins at a member of the other."""
-    joiner = released.use_released(inviter.world.agent(title, start=False), released_one).start()
-    assert joiner.join(inviter, inviter.invite(title)).rc == 0
-    return joiner
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("short_leases")
-@pytest.mark.takes(20)
-@pytest.mark.parametrize("leader_goes", ["first", "last"])
-def test_a_collective_is_upgraded_member_by_member(members, leader_goes):
-    world = members[0].world
-    for agent in members:
-        agent.config["failover"] = {"start_delay": 0, "hold_down": 0}
-        released.use_released(agent).start()
-    leader = world.settled(members)
-    told(leader, "collective", "undrain", "mgt2")
-
-    for stage in (1, 2):
-        old = [agent for agent in members if is_released(agent)]
-        old.sort(key=lambda agent: (agent is leader) == (leader_goes == "last"))
-        released.use_released(old[0], False).restart()
-        leader = world.settled(members)
-        write_on_each(members, stage)
-        change_the_key(old[stage - 1], members)
-        leader = lose(leader, members)
-        agree(members)
-
-    # two are of today, one is not
-    last = next(agent for agent in members if is_released(agent))
-    members += [invite(last, "mgt4", False), invite(members[members.index(last) - 1], "mgt5", True)]
-    world.settled(members)
-    agree(members)
-    for agent in members:
-        if is_released(agent):
-            released.use_released(agent, False).restart()
-    world.settled(members)
-    write_on_each(members, 3)
-    # and one goes back
-    released.use_released(members[0]).restart()
-    world.settled(members)
-    agree(members)

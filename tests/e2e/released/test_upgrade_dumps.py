@@ -61,16 +61,16 @@ def remove_all(member, tmp_path):
     collective(member, "restore", str(tmp_path / "none"), "--replace")
 
 
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
-def test_a_release_reads_the_present_configuration(world, members, tmp_path, release):
+def test_the_last_release_reads_the_present_configuration(world, members, tmp_path):
     members[0].run("nodedefine n1 location.u=1")
     text = dump(members[0], tmp_path / "new")
-    old = released.use_released(world.agent("old", start=False, name="old"), release=release).start()
+    old = released.use_released(world.agent("old", start=False, name="old")).start()
     old.invite("other")
     assert collective(old, "restore", str(tmp_path / "new")).err == ""
     assert comparable(dump(old, tmp_path / "old")) == comparable(text)
 
 
+@pytest.mark.slow
 def test_an_undo_copy_of_0_5_0_after_a_change_of_the_key(world, tmp_path):
     member = released.use_released(world.agent("old", start=False, name="old"), release="0.5.0").start()
     member.invite("other")

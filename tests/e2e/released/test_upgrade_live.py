@@ -1,4 +1,4 @@
-"""A running collective with built-in etcd is upgraded from a former release, and both versions work side by side."""
+"""A running collective with built-in etcd is upgraded from the last release, and both versions work side by side."""
 
 import os
 
@@ -16,14 +16,12 @@ from harness.member.guard import Guard
 from harness.releases import released
 from harness.standins.standin import StandIn
 
-FORMER = [pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", released.LAST]
-
 
 def server(site, title, old):
-    """A standalone server of the site's former release, or of this tree."""
+    """A standalone server of the last release, or of this tree."""
     made = site.agent(title, start=False, name=title)
     made.config["hardware"] = {"socket": os.path.join(made.home, "hardware", "api.sock")}
-    return released.use_released(made, old, site.release).start()
+    return released.use_released(made, old).start()
 
 
 def found(site, old):
@@ -68,7 +66,7 @@ def exchange_secrets(members, value):
 def check_commands(member):
     """The commands of both versions work with this agent, and print the same."""
     printed = []
-    for version, command in (("old", released.require(member.world.release)[1]), ("new", COMMAND)):
+    for version, command in (("old", released.require(released.LAST)[1]), ("new", COMMAND)):
         member.command = command
         member.run(f"nodeattrib n2 custom.command={version}")
         assert member.run("nodeattrib n2 custom.command") == f"n2: custom.command: {version}\n"
@@ -91,10 +89,8 @@ def manager_writes(site):
 
 @pytest.mark.takes(20)
 @pytest.mark.essential
-@pytest.mark.parametrize("release", FORMER)
-def test_three_members_are_upgraded_while_writes_go_on(new_site, release):
+def test_three_members_are_upgraded_while_writes_go_on(new_site):
     site = new_site(confluent=None)
-    site.release = release
     with site.set_up():
         mgt1, token = found(site, old=True)
         members = [mgt1, join(mgt1, "mgt2", True, token), join(mgt1, "mgt3", True)]
@@ -125,11 +121,8 @@ def test_three_members_are_upgraded_while_writes_go_on(new_site, release):
 @pytest.mark.slow
 @pytest.mark.takes(15)
 @pytest.mark.parametrize("founder_is_old", [True, False], ids=["old-founder", "new-founder"])
-@pytest.mark.parametrize("release", FORMER)
-def test_each_version_joins_the_other_and_reaches_its_nodes(new_site, request, founder_is_old, release):
-    released.require(release)
+def test_each_version_joins_the_other_and_reaches_its_nodes(new_site, request, founder_is_old):
     site = new_site(confluent=None)
-    site.release = release
     with site.set_up():
         mgt1, token = found(site, founder_is_old)
     mgt2 = join(mgt1, "mgt2", not founder_is_old, token)
@@ -150,7 +143,40 @@ def test_each_version_joins_the_other_and_reaches_its_nodes(new_site, request, f
                        f"{asked.title} to reach n{number} through {manager.title}")
 
 
+@pytest.mark.slow
+@pytest.mark.takes(40)
+@pytest.mark.parametrize("release", ["0.3.0", "0.7.0"])
+def test_a_site_of_an_earlier_release_is_stopped_upgraded_and_started(new_site, release):
+    """One server is forgotten at first."""
+    site = new_site(confluent=None)
+    members = mgt1, mgt2, mgt3 = site.grown(3, prepare=lambda agent: released.use_released(agent, release=release))
+    define_nodes(members)
+    exchange_secrets(members, "before")
+    before, managers = mgt1.run("nodeattrib everything"), manager_writes(site)
+    site.saved(members)
+    for member in members:
+        member.power_off()
+    for member in members:
+        released.use_released(member, member is mgt3, release).power_on()
+    site.settled(members)
+    finding = wait_finding(mgt1, "too_old", about="mgt3")
+    assert f"mgt3 is running release {release}" in finding["text"] and "upgrade" in finding["remedy"]
+    late = released.use_released(site.agent("mgt4", start=False), release=release).start()
+    assert f"mgt4 runs release {release}, which is too old" in late.join(mgt1, mgt1.invite("mgt4")).err
+    assert manager_writes(site) == managers, "a node was moved"
+
+    mgt1.collective("pause")
+    mgt3.power_off()
+    released.use_released(mgt3, False).power_on()
+    site.settled(members)
+    wait_no_finding(mgt1, "too_old")
+    assert [member.run("nodeattrib everything") for member in members] == [before] * 3
+    assert mgt2.collective("secret", "get", "n1", "custom.nodesecret.mgt3").out == "before\n"
+    exchange_secrets(members, "after")
+
+
 @pytest.mark.needs("root")
+@pytest.mark.slow
 @pytest.mark.takes(15)
 @pytest.mark.parametrize("option", ["paths.state_dir", "etcd.program"])
 def test_a_path_that_others_can_change_is_a_finding_and_prevents_no_start(new_site, option):
@@ -178,9 +204,9 @@ def test_a_path_that_others_can_change_is_a_finding_and_prevents_no_start(new_si
     wait_no_finding(mgt1, "config_unsafe")
 
 
-def run_release(server, release):
+def run_release(server):
     """Agent, guard and bridge are those of the release at first."""
-    agent = released.use_released(server.agent, True, release)
+    agent = released.use_released(server.agent)
     server.guard = Guard(agent.program, agent.config_file, agent.config["hardware"]["guard"], agent.enter)
     server.processes["guard"] = server.guard.process
     server.processes["bridge"] = start_bridge(agent)
@@ -203,11 +229,8 @@ def check_following(site, node):
 
 
 @pytest.mark.takes(10)
-@pytest.mark.parametrize("release",
-                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0",
-                          released.LAST])
-def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd, release):
-    site = new_site(etcd=each_etcd, confluent=followers(lambda server: run_release(server, release))).start(2)
+def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd):
+    site = new_site(etcd=each_etcd, confluent=followers(run_release)).start(2)
     first, second = site.servers
     processes = [dict(one.processes) for one in site.servers]
     released.use_released(first.agent, False).restart()
@@ -222,11 +245,9 @@ def test_bridge_and_guard_outlive_the_upgrade_of_their_agent(new_site, each_etcd
 
 @pytest.mark.takes(10)
 @pytest.mark.confluent
-@released.FORMER_BRIDGE
-@pytest.mark.parametrize("release", ["0.5.0", "0.6.0", "0.7.0", released.LAST])
-def test_installations_go_on_over_the_upgrade_of_all_agents(new_site, release):
+def test_installations_go_on_over_the_upgrade_of_all_agents(new_site):
     """The upgrade meets a node before each step. Bridges and guards stay those of the release."""
-    site = new_site(confluent=followers(lambda server: run_release(server, release))).start(2)
+    site = new_site(confluent=followers(run_release)).start(2)
     first, second = site.servers
     arm(site, f"new[0:{len(STEPS) - 1}]", "collective.managercandidates=mgt1,mgt2")
     nodes = [Installer(f"new{done}", first.state()["uuid"]) for done in range(len(STEPS))]

@@ -1,4 +1,4 @@
-"""What was written against release 0.1.0 gets the same answers: commands, socket, configuration, hooks.
+"""What was written against the last release gets the same answers: commands, socket, configuration, hooks.
 
 Both versions are given the same lines, each in a collective of the same recorded state. Where an answer is to
 differ, because the old one was wrong, the line is not here: docs/NEWS names the kinds."""
@@ -200,9 +200,7 @@ class Version:
             answer = got.rc, got.out, got.err
         else:
             answer = run_command(program, *args, socket=self.agent.socket, command=self.agent.command)
-        out = re.sub(r',"changed":(true|false)', "", answer[1])  # an addition
-        out = re.sub(r"^restored \d+ nodes? and \d+ groups?", "restored", out)  # corrected: only changes count
-        return answer[0], plain(self.agent, out), plain(self.agent, answer[2])
+        return answer[0], plain(self.agent, answer[1]), plain(self.agent, answer[2])
 
     def request(self, request):
         with self.agent.session(timeout=EVENTUALLY) as session:
@@ -227,7 +225,7 @@ class Version:
 @pytest.fixture(name="versions")
 def make_versions(new_site):
     """The release and today's."""
-    released.require("0.1.0")
+    released.require(released.LAST)
     etcd = External(make=released.RecordedEtcd)
     return [Version(new_site(etcd=etcd, confluent=None), old) for old in (True, False)]
 

@@ -139,14 +139,12 @@ static const struct {
 		"{\"collective\":{\"operation\":\"rescue\",\"list\":true,\"progress\":true}}",
 		"{\"collective\":{\"snapshots\":[]}}", CLI_OK,
 		"There is no snapshot on this server\n", ""},
-	/* an agent of release 0.2.0 sends no revision */
 	{"rescue --snapshot", "",
 		"{\"collective\":{\"operation\":\"rescue\",\"list\":true,\"progress\":true}}",
-		"{\"collective\":{\"snapshots\":[{\"file\":\"a\"},"
+		"{\"collective\":{\"snapshots\":["
 		"{\"file\":\"b\",\"revision\":\"0\"},{\"file\":\"c\",\"revision\":\"7\"}]}}",
 		CLI_OK,
 		"Snapshots and archived data on this server:\n"
-		"    a                                             age unknown, 0.0 MB\n"
 		"    b                                             age unknown, 0.0 MB, empty or "
 		"damaged\n"
 		"    c                                             age unknown, 0.0 MB, revision "

@@ -66,8 +66,6 @@ static const struct {
 	{CLIENT_READ_TIMEOUT, {WORKING(true, false), IDLE}, 1},
 	/* the first invitation gives all nodes a manager */
 	{CLIENT_ANSWER_TIMEOUT, {YOURS, YOURS, WORKING(true, false)}, 3},
-	/* release 0.2.0 has an hour for a restore */
-	{CLIENT_WRITE_TIMEOUT, {OLD, OLD, OLD, OLD, OLD, OLD, IDLE}, 6},
 	{CLIENT_READ_TIMEOUT, {OLD, IDLE}, 1},
 	{CLIENT_CONNECT_TIMEOUT * 5, {WORKING(true, true), IDLE}, 1},
 };

@@ -246,7 +246,6 @@ END_TEST
 #define FRESH	    SAY("{\"operation\":\"status\",\"fresh\":true}")
 #define STATUS	    SAY("{\"operation\":\"status\"}")
 #define CAN_STOP(n) SAY("{\"operation\":\"can_stop\",\"members\":[" n "]}")
-#define OLD(name)   SAY("{\"error\":\"'" name "' is not an operation of the collective\"}")
 #define CHECK(n)    SAY("{\"operation\":\"check\",\"timeout\":" n "}")
 #define CHECKED	    "{\"ok\":true,\"tests\":[]}"
 #define NOTICES                                                                                    \
@@ -255,9 +254,6 @@ END_TEST
 #define BEHIND                                                                                     \
 	"{\"verdict\":\"ok\",\"members\":[{\"name\":\"a\",\"etcd_role\":\"voter\",\"etcd_state\":" \
 	"\"behind\"}]}"
-#define OLDER                                                                                      \
-	"the running collectived is older than this command: run systemctl restart collectived, "  \
-	"or use "
 
 static const struct {
 	const char *line, *request, *answer;
@@ -275,14 +271,10 @@ static const struct {
 		"Collective is OK\n\n?        ?\n", ""},
 	{"status", STATUS, SAY("{}"), CLI_FAILED, "",
 		"unexpected answer from collectived: 'verdict' is missing\n"},
-	{"status --wait", FRESH, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
 	{"status --wait --json", FRESH, SAY(NOTICES), CLI_OK, NOTICES "\n", ""},
 	{"status --wait --timeout 0 --json", FRESH, SAY(BEHIND), CLI_FAILED, BEHIND "\n",
 		"Timed out while waiting for the collective:\n    the voter on a is not in sync "
 		"(behind)\n"},
-	{"status", STATUS, OLD("status"), CLI_FAILED, "", OLDER "collective show\n"},
-	{"status --can-stop a", CAN_STOP("\"a\""), OLD("can_stop"), CLI_FAILED, "",
-		OLDER "collective plan --without MEMBER\n"},
 	{"status --can-stop a", CAN_STOP("\"a\""),
 		SAY("{\"can_stop\":true,\"members\":[\"a\"],\"notes\":[\"fine\"]}"), CLI_OK,
 		"a can be stopped:\n    fine\n", ""},

@@ -15,7 +15,6 @@ import time
 from ..base.paths import E2E
 from ..base.ports import free_port
 from ..base.required import missing
-from ..confluent.real import since
 from ..etcd.cluster import Etcd
 from ..etcd.etcdclient import b64
 from ..member.agent import AGENT, COMMAND
@@ -23,12 +22,10 @@ from ..member.agent import AGENT, COMMAND
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(E2E, "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
-LAST = "0.8.0"  # a test has to be marked `slow` if its release is not among the RECENT_RELEASES of ./bootstrap
-# The mark for a test in which confluent follows the bridge of a release.
-FORMER_BRIDGE = since(3, 15, why="it refuses the load of a release before 0.6.0")
+LAST = "0.8.0"  # a test that needs the programs of another release has to be marked `slow`
 
 
-def programs(release="0.1.0"):
+def programs(release):
     """The paths of collectived and collective of the release, or None."""
     found = [os.path.join(RELEASED or "", release, name) for name in ("collectived", "collective")]
     return found if RELEASED and all(os.access(path, os.X_OK) for path in found) else None
@@ -168,7 +165,7 @@ def reopen_invitations(path):
 # ---- a site ----
 
 
-def use_released(agent, released=True, release="0.1.0"):
+def use_released(agent, released=True, release=LAST):
     """Which programs the agent, from its next start on, and its commands are."""
     if released:
         agent.program, agent.command = require(release)

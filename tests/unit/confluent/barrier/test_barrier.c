@@ -49,7 +49,6 @@ static void on_asked(int64_t revision, const json *needs, enum asker asker, void
 {
 	struct side *side = arg;
 
-	ck_assert_int_ne(asker, ASKER_IMPATIENT);
 	side->asker = asker;
 	side->asked = revision;
 	side->questions++;

@@ -25,11 +25,7 @@ static void setup(void)
 		.lease_end = 105 * S,
 		.registered = 1,
 		.cached = 10,
-		.bridge = {.state = BRIDGE_FOLLOWING,
-			.revision = 10,
-			.applied = 10,
-			.busy = true,
-			.knows_grace = true}};
+		.bridge = {.state = BRIDGE_FOLLOWING, .revision = 10, .applied = 10, .busy = true}};
 	permit_init(&permit, facts.now, NULL, NULL);
 	decide();
 	decide();
@@ -115,16 +111,6 @@ START_TEST(while_nodes_are_deployed_the_guard_enforces_the_end_of_serving)
 	facts.bridge.muted = permit.allow.serial;
 	decide();
 	ck_assert_int_eq(allow_deadline(&permit.allow), 195 * S);
-}
-END_TEST
-
-START_TEST(a_bridge_of_an_earlier_release_gets_the_grace_just_before_the_lease_ends)
-{
-	facts.bridge.knows_grace = false;
-	decide();
-	ck_assert(permit.allow.serving && permit.allow.until == 105 * S && permit.wakeup < 105 * S);
-	until(permit.wakeup);
-	ck_assert(!permit.allow.serving && permit.allow.consoles && permit.allow.until == 165 * S);
 }
 END_TEST
 
@@ -279,23 +265,13 @@ END_TEST
 
 START_TEST(a_second_awaited_revision_keeps_its_deadline)
 {
-	store_key(ASKER_IMPATIENT);
+	facts.bridge.state = BRIDGE_UNREACHABLE;
+	store_key(ASKER_REPORT);
 	ck_assert(!after(S));
-	store_key(ASKER_IMPATIENT);
+	store_key(ASKER_REPORT);
 	facts.bridge.applied++;
-	ck_assert(!after(5 * S / 2));
+	ck_assert(!after(PERMIT_REPORT - S / 2));
 	ck_assert(after(S / 2));
-}
-END_TEST
-
-START_TEST(ending_confluent_for_an_older_member_begins_no_rest)
-{
-	store_key(ASKER_IMPATIENT);
-	facts.needed = facts.bridge.revision;
-	ck_assert(!after(0));
-	ck_assert(after(3 * S));
-	store_key(ASKER_PATIENT);
-	ck_assert(!after(S) && permit.allow.serving);
 }
 END_TEST
 
@@ -459,8 +435,6 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, the_grace_does_not_run_while_nobody_can_take_the_nodes);
 	tcase_add_test(tcase, a_member_that_is_removed_has_no_grace);
 	tcase_add_test(tcase, while_nodes_are_deployed_the_guard_enforces_the_end_of_serving);
-	tcase_add_test(
-		tcase, a_bridge_of_an_earlier_release_gets_the_grace_just_before_the_lease_ends);
 	tcase_add_loop_test(
 		tcase, a_member_that_is_behind_stops_serving_before_the_others_go_on, 0, 2);
 	tcase_add_test(tcase, without_the_guard_it_still_serves);
@@ -474,7 +448,6 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, the_watchdog_does_not_count_the_time_without_a_lease);
 	tcase_add_loop_test(tcase, a_standstill_within_a_long_lease_is_no_hang, 0, 2);
 	tcase_add_test(tcase, a_second_awaited_revision_keeps_its_deadline);
-	tcase_add_test(tcase, ending_confluent_for_an_older_member_begins_no_rest);
 	tcase_add_test(tcase, a_confluent_that_stays_slow_rests_and_confirms_once_it_serves_nobody);
 	tcase_add_test(tcase, waits_that_overlap_count_once);
 	tcase_add_test(tcase, one_prompt_key_clears_the_account);

@@ -10,7 +10,8 @@
 
 #define VOTER(host, ...)                                                                           \
 	{                                                                                          \
-		.name = host, .role = ROLE_VOTER, .answers = true, .verified = true, .state = {    \
+		.name = host, .role = ROLE_VOTER, .answers = true, .state = {                      \
+			.from_disk = true,                                                         \
 			__VA_ARGS__                                                                \
 		}                                                                                  \
 	}
@@ -46,7 +47,7 @@ START_TEST(a_rescue_is_refused_if_etcd_can_recover)
 }
 END_TEST
 
-#define OLD(host, ...)                                                                             \
+#define BUSY(host, ...)                                                                            \
 	{                                                                                          \
 		.name = host, .role = ROLE_VOTER, .answers = true, .state = { __VA_ARGS__ }        \
 	}
@@ -69,11 +70,8 @@ static struct {
 	{{VOTER("a", DATA), VOTER("b", FILE_AT(5000, false))}, "b", "f", NULL},
 	{{VOTER("a", .revision = 9, .epoch = 1), VOTER("b", .revision = 99, FILE_AT(98, true))},
 		"a", NULL, NULL},
-	{{VOTER("a", .revision = 9), OLD("b", DATA, .revision = 10)}, "a", NULL, "b"},
-	{{VOTER("a", .revision = 9), OLD("b", DATA, .revision = 9)}, "a", NULL, NULL},
-	{{VOTER("a", .revision = 9), OLD("b", .revision = 10)}, "a", NULL, NULL},
 	/* it does not know its revision yet */
-	{{VOTER("a", .revision = 9), OLD("b", DATA, .disk_busy = true)}, "a", NULL, "b"},
+	{{VOTER("a", .revision = 9), BUSY("b", DATA, .disk_busy = true)}, "a", NULL, "b"},
 };
 
 START_TEST(only_what_is_on_disk_counts_as_newer)

@@ -280,11 +280,8 @@ START_TEST(confluent)
 	d->managed = 1;
 	expect_finding("confluent_unused", "no member drives the hardware of its nodes");
 	ck_assert_int_eq(list.at[0].level, LEVEL_WARNING);
-	d->confluent_outdated = true;
-	expect_finding("confluent_outdated", "does not follow the agent");
-	d->confluent_outdated = false;
 	d->bridge_outdated = true;
-	expect_finding("bridge_outdated", "is still running the bridge");
+	expect_finding("bridge_outdated", "is still running a bridge");
 }
 END_TEST
 

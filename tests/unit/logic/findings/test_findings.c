@@ -135,22 +135,13 @@ START_TEST(the_supervisor_does_not_choose_the_remedy)
 }
 END_TEST
 
-START_TEST(a_member_that_does_not_know_this_one_gets_the_join_of_its_release)
+START_TEST(a_member_that_does_not_know_this_one_is_told_to_join)
 {
-	static const char *const cases[][2] = {
-		{"0.8.0", "On mgt3: collective join --if-needed 10.0.0.1"},
-		{"0.7.0", "On mgt1: collective invite mgt3 | ssh mgt3 /usr/bin/collective join "
-			  "10.0.0.1 --discard -i -"},
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		members[2].active = false;
-		members[2].version = cases[i][0];
-		facts.etcd.working = 2;
-		facts.depends.absent = (struct absent_facts){"mgt3", 0, "10.0.0.1"};
-		expect_finding("offline", "degraded", "mgt3 is offline: its agent runs");
-		ck_assert_str_eq(list.at[0].remedy, cases[i][1]);
-	}
+	members[2].active = false;
+	facts.etcd.working = 2;
+	facts.depends.absent = (struct absent_facts){"mgt3", 0, "10.0.0.1"};
+	expect_finding("offline", "degraded", "mgt3 is offline: its agent runs");
+	ck_assert_str_eq(list.at[0].remedy, "On mgt3: collective join --if-needed 10.0.0.1");
 }
 END_TEST
 
@@ -592,7 +583,7 @@ static Suite *make_suite(void)
 		t, no_remedy_has_a_placeholder_or_points_to_other_findings, 0, FINDING_ROWS);
 	tcase_add_loop_test(t, consequences_are_rows_and_form_no_circle, 0, FINDING_ROWS);
 	tcase_add_test(t, a_wrong_clock_replaces_its_consequences);
-	tcase_add_test(t, a_member_that_does_not_know_this_one_gets_the_join_of_its_release);
+	tcase_add_test(t, a_member_that_does_not_know_this_one_is_told_to_join);
 	tcase_add_test(t, the_supervisor_does_not_choose_the_remedy);
 	tcase_add_test(t, a_small_silenced_or_foreign_cause_explains_nothing);
 	tcase_add_test(t, an_interrupted_installation_is_a_warning_only_when_it_is_overdue);

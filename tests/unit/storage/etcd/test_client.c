@@ -422,8 +422,8 @@ END_TEST
 
 START_TEST(the_prefix_follows_the_version)
 {
-	struct failure old = {"/version", 200, "{\"etcdserver\":\"3.3.11\"}", 0, 0};
-	struct failure older = {"/version", 200, "{\"etcdserver\":\"3.2.26\"}", 0, 0};
+	struct failure old = {"/version", 200, "{\"etcdserver\":\"3.4.0\"}", 0, 0};
+	struct failure older = {"/version", 200, "{\"etcdserver\":\"3.3.25\"}", 0, 0};
 	const struct etcd_call_options options = {.timeout = 300 * USEC_PER_MSEC};
 	struct etcd_status status;
 
@@ -432,13 +432,13 @@ START_TEST(the_prefix_follows_the_version)
 	setup_put(&s, &options);
 	setup_wait(&s);
 	assert_outcome(&s, ETCD_REFUSED);
-	assert_says(&s, "3.2.26 is too old");
+	assert_says(&s, "3.3.25 is too old");
 	script(0, &old);
 	setup_put(&s, &options);
 	setup_wait(&s);
-	ck_assert_ptr_nonnull(strstr(s.fakes[0].headers, " /v3beta/kv/"));
+	ck_assert_ptr_nonnull(strstr(s.fakes[0].headers, " /v3/kv/"));
 	etcd_status(s.etcd, &status);
-	ck_assert_str_eq(status.endpoints[0].version, "3.3.11");
+	ck_assert_str_eq(status.endpoints[0].version, "3.4.0");
 	setup_end(&s);
 }
 END_TEST

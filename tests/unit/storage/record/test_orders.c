@@ -140,15 +140,14 @@ START_TEST(what_cannot_be_read_stops_moves_all_the_same)
 }
 END_TEST
 
-START_TEST(a_strict_order_is_stored_without_id_and_with_any_noderange)
+START_TEST(an_order_with_a_strict_id_and_any_noderange_is_read)
 {
-	struct order order = {.id = "x", .strict_id = "x"}, back;
+	struct order order = {.strict_id = "x"}, back;
 	CLEANUP(freep) char *value = NULL;
 	struct etcd_kv kv = {0};
 
 	memset(order.noderange, '\1', ORDERS_RANGE_MAX);
 	value = order_encode(&order);
-	ck_assert_ptr_null(strstr(value, "\"id\""));
 	kv.value = value;
 	kv.value_len = strlen(value);
 	ck_assert_int_eq(order_decode(&back, "rebalance", &kv, NULL), 0);
@@ -274,7 +273,7 @@ TCase *orders_case(void)
 	tcase_add_loop_test(
 		t, what_cannot_be_read_stops_moves_all_the_same, 0, ARRAY_SIZE(invalid_values));
 	tcase_add_test(t, a_large_value_is_invalid);
-	tcase_add_test(t, a_strict_order_is_stored_without_id_and_with_any_noderange);
+	tcase_add_test(t, an_order_with_a_strict_id_and_any_noderange_is_read);
 	tcase_add_test(t, a_rebalancing_needs_an_id);
 	tcase_add_test(t, drains_are_in_natural_order);
 	tcase_add_test(t, a_drain_of_nobody_is_invalid);
