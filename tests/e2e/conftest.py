@@ -119,7 +119,7 @@ def pytest_collection_modifyitems(config, items):
     """What runs side by side (run.sh: --dist loadgroup) is a test; tests that share a site are one
     piece, for one worker. The pieces that take longest begin first, so that none is left at the end
     while the other workers have nothing to do."""
-    if not CONFLUENT:
+    if not CONFLUENT and not config.option.collectonly:
         _deselect(config, items, lambda item: item.get_closest_marker("real_confluent"))
     elif config.option.markexpr == "confluent":
         _deselect(config, items, lambda item: item.get_closest_marker("stand_in"))
