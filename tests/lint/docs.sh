@@ -110,6 +110,7 @@ count_in "named in the source: no such page" <"$scratch/pages"
 
 words=$(cat README.md docs/*.md | wc -w)
 [ "$words" -lt 15000 ] || found "README and guide have $words words, and must stay below 15,000: move details to docs/reference"
-grep -nE '(^|[^.0-9])0\.[1-3]\.0' README.md docs/*.md >"$scratch/releases"
+version=$("$build/collective" --version | sed 's/.* //')
+grep -noE '(^|[^.0-9])0\.[1-9][0-9]*\.0([^.0-9]|\.?$|\. )' README.md docs/*.md | grep -vF "$version" >"$scratch/releases"
 count_in "a former release in the guide" <"$scratch/releases"
 finish
