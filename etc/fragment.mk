@@ -1,7 +1,7 @@
 # Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks.
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
 	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
-	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/profile/typed etc/keepalived/keepalived.conf \
+	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/profile/typed \
 	etc/keepalived/floating/keepalived.conf
 EXTRA_DIST += $(ETC_MADE:=.in) etc/collectived-etcd.socket etc/collectived-hook.socket etc/sysusers.conf etc/firewalld.xml
 CLEANFILES += $(ETC_MADE)
@@ -23,12 +23,10 @@ dist_hooks_SCRIPTS = etc/hooks/conserver etc/hooks/open-console etc/hooks/promet
 dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate
 # SELinux lets only the scripts in this folder use the agent's socket.
 keepaliveddir = $(exec_prefix)/libexec/keepalived
-dist_keepalived_SCRIPTS = etc/keepalived/collective-serves-nodes etc/keepalived/collective-only-address
+dist_keepalived_SCRIPTS = etc/keepalived/collective-serves-nodes
 floatingdir = $(pkgdatadir)/floating
 floating_DATA = etc/keepalived/floating/keepalived.conf
 dist_floating_DATA = etc/keepalived/floating/apache.conf etc/keepalived/floating/nginx.conf
-# This file and the link serves-nodes are for sites with the recipe of release 0.7.0.
-pkgdata_DATA = etc/keepalived/keepalived.conf
 pkgdata_SCRIPTS = etc/profile/typed
 TYPED_COMMANDS = collective $(NODE_COMMANDS) man
 # They take no options.
@@ -58,8 +56,6 @@ firewallddir = $(if $(filter /usr,$(prefix)),/usr/lib,$(sysconfdir))/firewalld/s
 install-data-hook:
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/bin' && rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective'
 	$(LN_S) '$(bindir)'/`echo collective | sed '$(transform)'`$(EXEEXT) '$(DESTDIR)$(pkgdatadir)/bin/collective'
-	rm -f '$(DESTDIR)$(pkgdatadir)/serves-nodes'
-	$(LN_S) '$(keepaliveddir)/collective-only-address' '$(DESTDIR)$(pkgdatadir)/serves-nodes'
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/typed.d'
 	cd '$(DESTDIR)$(pkgdatadir)/typed.d' && for name in $(TYPED_COMMANDS); do \
 		rm -f $$name && $(LN_S) ../typed $$name || exit 1; \
@@ -85,7 +81,7 @@ uninstall-local: etc/collective.conf
 		echo 'first give confluent its own place back: make install, collective hardware disable' >&2; exit 1; \
 	fi
 	rm -f '$(DESTDIR)$(pkgdatadir)/bin/collective' '$(DESTDIR)$(firewallddir)/collective.xml'
-	rm -f $(TYPED_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%') '$(DESTDIR)$(pkgdatadir)/serves-nodes'
+	rm -f $(TYPED_COMMANDS:%='$(DESTDIR)$(pkgdatadir)/typed.d/%')
 	rm -f '$(DESTDIR)$(sysusersdir)/collective.conf' '$(DESTDIR)$(tmpfilesdir)/collective.conf'
 	if cmp -s etc/collective.conf '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; then \
 		rm -f '$(DESTDIR)$(sysconfdir)/confluent/collective.conf'; \

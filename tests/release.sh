@@ -48,6 +48,14 @@ check_files() {
 	done | none "no licence for"
 }
 
+# check_refusals PACKAGE: the input is its first script, which has to contain all of check-upgrade.sh.
+check_refusals() {
+	cat >"$work/script"
+	grep . "$top/etc/packaging/check-upgrade.sh" | sed 's/^[[:space:]]*//' | while IFS= read -r line; do
+		grep -qF -e "$line" "$work/script" || echo "$line"
+	done | none "the first script of $1 lacks"
+}
+
 # check_rpm PLATFORM SYSTEM
 check_rpm() {
 	mkdir "$work/$1"
@@ -55,6 +63,7 @@ check_rpm() {
 	rpm -qpR "$release"/*."$1".*.rpm | grep -vE "$2|^(/bin/sh|systemd|rtld\(|rpmlib\(|config\(collective\))" |
 		none "$1 requires"
 	rpm -qp --provides "$release"/*."$1".*.rpm | grep -v collective | none "$1 provides"
+	rpm -qp --queryformat '%{PREIN}\n' "$release"/*."$1".*.rpm | check_refusals "$1"
 	check_files "$work/$1" "$2"
 	echo "passed: the package for $1"
 }
@@ -165,6 +174,7 @@ check_rpm el9 "$GLIBC|$OPENSSL"
 rpm -qpR "$release"/*.el9.*.rpm | grep -q '^libssl\.so\.3' || fail "el9 does not require the system's OpenSSL"
 dpkg-deb -x "$release"/*.deb "$work/ubuntu"
 dpkg-deb -f "$release"/*.deb Depends | tr , '\n' | grep -vE '^ *(libc6|libssl3|systemd)( |$)' | none "the deb depends on"
+dpkg-deb --info "$release"/*.deb preinst | check_refusals "the deb"
 check_files "$work/ubuntu" "$GLIBC|$OPENSSL"
 echo "passed: the package for Ubuntu"
 

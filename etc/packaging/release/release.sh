@@ -103,7 +103,7 @@ package_rpm() {
 	rpmbuild -bb --nodeps --define "_topdir $work/rpm" --define "staged $root" --define "dist .$1" \
 		--define "private_libraries ^(${private%|})" --define "_defaultdocdir $2" --define '_buildhost localhost' \
 		--define '_binary_payload w2.xzdio' --define '_build_id_links none' \
-		--define '__os_install_post %{nil}' "$work/collective.spec"
+		--define "_sourcedir $source/etc/packaging" --define '__os_install_post %{nil}' "$work/collective.spec"
 	mv "$work"/rpm/RPMS/*/*.rpm "$work/out"
 }
 
@@ -116,6 +116,7 @@ package_deb() {
 	mkdir -p "$work/deb/$name"
 	cd "$work/deb/$name"
 	cp -R "$source/etc/packaging/debian" .
+	cp "$source/etc/packaging/check-upgrade.sh" debian
 	mv debian/rules debian/rules.native
 	install -m 0755 "$here/rules" debian/rules
 	sed -i '/^Recommends: etcd/d' debian/control

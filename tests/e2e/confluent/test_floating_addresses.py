@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from harness.base.wait import holds_for, wait_until
+from harness.base.wait import wait_until
 from harness.confluent.confluent_control import discover, node_uuid
 from harness.deployment.installer import together
 from harness.deployment.real_nodes import assert_installed, begin, findings, ip, settle

@@ -1,8 +1,6 @@
 """The packages, installed, upgraded and removed under systemd, with the limits of the shipped units."""
 
-import base64
 import json
-import os
 import re
 from xml.etree import ElementTree
 
@@ -11,8 +9,8 @@ import pytest
 from harness.base.wait import wait_until
 from harness.machines.machine import Machine, require_machines
 from harness.manual.pages import blocks
+from harness.network.keepalived import HEALTH
 from harness.network.netns import Wire
-from harness.releases import released
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +19,7 @@ PAGES = ["collective.1", "collective.conf.5", "collectived.8", "noderange.5", "n
          "nodeattribexpressions.5", "nodeattrib.8", "nodegroupattrib.8", "nodelist.8", "nodegrouplist.8",
          "nodedefine.8", "nodegroupdefine.8", "noderemove.8", "nodegroupremove.8", "noderename.8",
          "nodegrouprename.8"]
-RELEASED_UNIT = """\
+UNPACKAGED_UNIT = """\
 [Service]
 Type=notify
 ExecStart=/usr/sbin/collectived
@@ -162,14 +160,11 @@ def test_an_unattended_upgrade_keeps_an_edited_configuration_and_renews_a_sample
         assert not machine.has(path)
 
 
-def test_the_first_package_takes_over_from_release_0_1_0(boot):
-    """It had no package. Nobody can answer dpkg's question about the configuration here."""
+def test_the_first_package_takes_over_from_an_agent_without_one(boot):
+    """Nobody can answer dpkg's question about the configuration here."""
     machine = boot("mgt1")
-    for path in released.require("0.1.0"):
-        with open(path, "rb") as f:
-            machine.run("sh", "-c", f"base64 -d >/usr/sbin/{os.path.basename(path)}", stdin=base64.b64encode(f.read()).decode())
-    machine.run("chmod", "0755", "/usr/sbin/collectived")
-    machine.write("/lib/systemd/system/collectived.service", RELEASED_UNIT)
+    machine.shell("dpkg-deb -x /root/collective.deb /root/files; cp /root/files/usr/sbin/collectived /usr/sbin")
+    machine.write("/lib/systemd/system/collectived.service", UNPACKAGED_UNIT)
     machine.write("/etc/confluent/collective.conf", CONFIGURATION)
     machine.run("systemctl", "enable", "--now", "collectived")
     agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
@@ -206,39 +201,110 @@ def test_the_rpm_is_installed_upgraded_and_removed(boot):
     assert machine.run("cat", "/etc/confluent/collective.conf") == CONFIGURATION
 
 
-# Up to 0.4.0 the package that is replaced restarts the agent, without a test.
-FORMER_SPEC = """
-Name: collective
-Version: 0.4.0
-Release: 1
-Summary: x
-License: x
-%description
-x
-%postun
-systemctl daemon-reload
-systemctl try-restart collectived-guard.service collectived.service >/dev/null 2>&1 || :
-%files
+def pretend_release(machine, release):
+    """The installed agent reports this release. The package's scripts know no more of a former one."""
+    machine.shell("[ -e /usr/sbin/collectived.real ] || mv /usr/sbin/collectived /usr/sbin/collectived.real")
+    machine.write("/usr/sbin/collectived", f'''#!/bin/sh
+[ "$1" != --version ] || exec echo collectived {release}
+exec /usr/sbin/collectived.real "$@"
+''', "0755")
+
+
+def refusal(machine, kind):
+    """Returns what a refused installation says. It must not have replaced the agent."""
+    before = machine.run("stat", "-c", "%i %z", "/usr/sbin/collectived")
+    rc, out, err = machine.ask(*INSTALL[kind])
+    assert rc != 0 and "collective: NOT installed" in err, out + err
+    assert machine.run("stat", "-c", "%i %z", "/usr/sbin/collectived") == before
+    return err
+
+
+@pytest.mark.parametrize("kind", ["deb", "rpm"])
+def test_an_upgrade_from_0_7_0_is_refused_while_a_service_runs(boot, kind):
+    machine = boot("mgt1")
+    install(machine, kind)
+    found(machine)
+    machine.run("nodedefine", "n1")
+    pretend_release(machine, "0.8.0")
+    assert not upgrade(machine, kind)[1]
+
+    pretend_release(machine, "0.7.0")
+    agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
+    said = refusal(machine, kind)
+    assert "release 0.7.0 can't run beside this one" in said and "to release 0.8.0" in said, said
+    assert machine.run("systemctl", "show", "-P", "MainPID", "collectived") == agent
+
+    def type_step(beginning):
+        machine.shell(re.search(f"{beginning}.*", said)[0])
+    type_step("collective pause")
+    for unit in ("collectived-bridge", "collectived-guard", "collectived-etcd"):
+        # These services have no work on this machine, so a stand-in keeps the unit active.
+        machine.write(f"/run/systemd/system/{unit}.service.d/idle.conf",
+                      "[Service]\nType=simple\nExecStart=\nExecStart=/bin/sleep infinity\n")
+        type_step("systemctl stop 'collectived")
+        machine.shell(f"systemctl daemon-reload; systemctl start {unit}")
+        assert f"Still running: {unit}\n" in refusal(machine, kind)
+
+    type_step("systemctl stop 'collectived")
+    machine.shell("rm /run/systemd/system/*/idle.conf; systemctl daemon-reload")
+    install(machine, kind)
+    type_step("systemctl start collectived")
+    wait_until(lambda: "Leader: mgt1" in machine.run("collective", "show"), "mgt1 to lead")
+    type_step("collective resume")
+    assert machine.run("nodelist") == "n1\n"
+
+
+FORMER_HEALTH = "/usr/share/collective/serves-nodes"
+# As the real one, it reads its configuration once, and then starts the health script each second.
+KEEPALIVED = """#!/bin/sh
+script=$(sed -n 's/^ *script "\\(.*\\)"/\\1/p' /etc/keepalived/keepalived.conf)
+while sleep 1; do $script; done
 """
+
+
+@pytest.mark.parametrize("kind", ["deb", "rpm"])
+def test_an_upgrade_is_refused_until_the_keepalived_recipe_of_0_7_0_is_out_of_use(boot, kind):
+    machine, conf = boot("mgt1"), "/etc/keepalived/keepalived.conf"
+    install(machine, kind)
+    assert not machine.has(FORMER_HEALTH)
+    machine.write(FORMER_HEALTH, "#!/bin/sh\nsleep 0.2\n", "0755")
+    machine.write("/usr/sbin/keepalived", KEEPALIVED, "0755")
+    machine.write("/etc/systemd/system/keepalived.service",
+                  "[Service]\nExecStart=/usr/sbin/keepalived\n[Install]\nWantedBy=multi-user.target\n")
+    present = machine.run("cat", "/usr/share/collective/floating/keepalived.conf")
+    machine.write(conf, present.replace(HEALTH, FORMER_HEALTH))
+    # A configuration that no keepalived reads is no obstacle.
+    install(machine, kind)
+
+    machine.run("systemctl", "enable", "keepalived")
+    said = refusal(machine, kind)
+    assert f"\n{conf}\n" in said and HEALTH in said and "Reboot" in said, said
+    machine.shell("systemctl disable keepalived; systemctl start keepalived")
+    assert f"\n{conf}\n" in refusal(machine, kind)
+
+    machine.write("/srv/vrrp/health.conf", f"script {FORMER_HEALTH}\n")
+    machine.write(conf, f"{present}# script {FORMER_HEALTH}\ninclude /srv/vrrp/*.conf\n")
+    said = refusal(machine, kind)
+    assert "\n/srv/vrrp/health.conf\n" in said and f"\n{conf}\n" not in said, said
+    machine.run("rm", "/srv/vrrp/health.conf")
+    assert "the running keepalived" in refusal(machine, kind)
+    machine.run("systemctl", "restart", "keepalived")
+    install(machine, kind)
 
 
 def upgrade(machine, kind):
     """Returns the standard error of the package manager, and whether the same agent runs afterwards."""
-    if kind == "former-rpm":
-        machine.write("/root/former.spec", FORMER_SPEC)
-        machine.shell("rpmbuild -bb /root/former.spec && "
-                      "rpm -U --nodeps --oldpackage --justdb /root/rpmbuild/RPMS/*/*.rpm")
     agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
     assert int(agent)
-    rc, out, err = machine.ask(*INSTALL[kind.removeprefix("former-")])
+    rc, out, err = machine.ask(*INSTALL[kind])
     assert rc == 0, out + err
     return err, machine.run("systemctl", "show", "-P", "MainPID", "collectived") == agent
 
 
-@pytest.mark.parametrize("kind", ["deb", "rpm", "former-rpm"])
+@pytest.mark.parametrize("kind", ["deb", "rpm"])
 def test_an_upgrade_tests_before_it_restarts(boot, kind):
     machine = boot("mgt1")
-    install(machine, kind.removeprefix("former-"))
+    install(machine, kind)
     machine.shell("install -d -g staff -m 2775 /var/lib/collectived/site")
     machine.write("/etc/confluent/collective.conf", 'paths: { state_dir = "/var/lib/collectived/site/state"; };\n')
     said, same = upgrade(machine, kind)
