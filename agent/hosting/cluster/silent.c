@@ -145,7 +145,8 @@ static void silent_try(struct cluster_silent *s, const struct etcd_record_member
 		return;
 	*voter = (struct silent_voter){.silent = s};
 	/* a server that was deleted a moment ago has a vote until it is removed here, too */
-	snprintf(voter->host, sizeof(voter->host), "%s", *m->host ? m->host : url.host);
+	snprintf(voter->host, sizeof(voter->host), "%.*s", (int)sizeof(voter->host) - 1,
+		*m->host ? m->host : url.host);
 	snprintf(voter->address, sizeof(voter->address), "%s", url.host);
 	s->n++;
 	/* its etcd runs at the new one */

@@ -29,7 +29,7 @@ START_TEST(etcd_grows_with_the_collective)
 	world_host(1, "", 0);
 	cluster_controller_changed(FIRST->controller);
 	world_wait_for("mgt1 mgt2+");
-	ck_assert_str_eq(world_record().at[1].host, "mgt2");
+	ck_assert(text_eq(world_record().at[1].host, "mgt2"));
 	world_register(2, true);
 	world_host(2, "", 0);
 	cluster_controller_changed(FIRST->controller);
@@ -101,10 +101,10 @@ START_TEST(a_server_that_is_two_versions_ahead_is_neither_added_nor_restarted)
 	world_wait_for("mgt1 mgt2+");
 	publish_installed(1, "3.6.4");
 	world_run(60 * USEC_PER_SEC);
-	ck_assert_str_eq(world_record().restart, "");
+	ck_assert(text_eq(world_record().restart, ""));
 	publish_installed(1, "3.5.16");
 	world_run(60 * USEC_PER_SEC);
-	ck_assert_str_eq(world_record().restart, "mgt2");
+	ck_assert(text_eq(world_record().restart, "mgt2"));
 	world_end();
 }
 END_TEST
