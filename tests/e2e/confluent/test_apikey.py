@@ -300,13 +300,13 @@ def test_a_member_never_connects_from_the_port_of_a_node(members):
         assert answer.rc == 0, answer
 
 
-def test_the_port_of_a_server_that_is_alone_is_open_only_while_confluent_follows(new_site):
+def test_a_server_that_is_alone_gives_keys_only_while_confluent_follows(new_site):
     site = new_site(network=Namespaces())
     plain, followed = site.agent("mgt1"), site.server("mgt2")
     followed.revive()
     for agent in site.agents:
         agent.run("nodedefine g1 deployment.apiarmed=once")
-    with pytest.raises(ConnectionRefusedError):
+    with pytest.raises(Refused):
         ask(plain, "g1")
     wait_until(lambda: ask(followed.agent, "g1", "::1"), "a key")
 

@@ -264,7 +264,7 @@ def test_a_server_uses_its_recorded_home(new_site):
     collective_id = json.loads(site.etcd.get(site.key("collective")).value)["id"]
     pathlib.Path(sn1.state_dir, "home").write_text(recorded["home"].replace(recorded["id"], collective_id), "ascii")
     sn1.start()
-    wait_until(lambda: {row["name"]: row["address"] for row in head.ask("status")["members"]}["sn1"] ==
+    wait_until(lambda: {row["name"]: row["address"] for row in head.ask("status")["members"]}.get("sn1") ==
                campus_address(sn1), "sn1 to announce its home")
 
 
