@@ -139,18 +139,20 @@ class Administrator:
         together(check, range(len(self.servers)))
 
     def take_nodes_back(self, server):
-        """With the line that `disable` has printed there."""
-        line = re.search(r"take them back: (.*)", self.printed[server.name, DISABLE])[1]
-        self.type(f"[root@{server.name}]# {line}")
+        """With the lines that `disable` has printed there."""
+        for line in re.findall(r"(?:take them back|next network boot): (.*)", self.printed[server.name, DISABLE]):
+            self.type(f"[root@{server.name}]# {line.strip()}")
 
     def expect_one_to_leave_and_return(self):
-        """The others take the console of n3, and keep it. The second time, the confluent that leaves was fed."""
+        """The others take the console of n3, and keep it. Only they can install n6. The second time, the
+        confluent that leaves was fed."""
         first, _, last = self.servers
         key = last.type(MASTER_KEY)
         for mode in (" --feed", ""):
             self.type(f"[root@mgt3]# {DISABLE}")
             logged = last.type(CONSOLE_LOG)
-            assert [line for line in set(facts(last)) ^ set(self.facts) if " collective.manager: " not in line] == []
+            assert {line for line in set(facts(last)) ^ set(self.facts) if " collective.manager: " not in line} == {
+                "n6: deployment.pendingprofile: alma9", "n6: deployment.apiarmed: once"}
             assert last.type(MASTER_KEY) == key and not last.type("nodelist collective.manager=mgt3").split()
             wait_until(lambda: "mgt3" not in first.type("nodeattrib n3 collective.manager"), "n3 to move", every=1)
             wait_until(lambda: has_console(first, "n3"), "the console of n3", every=1)
