@@ -188,7 +188,8 @@ with_cmake() {
 	tree=$folder/$1
 	shift
 	rm -rf "$tree-build"
-	cmake -S "$tree" -B "$tree-build" -DCMAKE_C_COMPILER="${TOOL}gcc" -DCMAKE_C_FLAGS="$flags" \
+	# libevent asks for policies that CMake 4 no longer has.
+	CMAKE_POLICY_VERSION_MINIMUM=3.5 cmake -S "$tree" -B "$tree-build" -DCMAKE_C_COMPILER="${TOOL}gcc" -DCMAKE_C_FLAGS="$flags" \
 		-DCMAKE_POSITION_INDEPENDENT_CODE=ON "$@"
 	cmake --build "$tree-build" -j "$(nproc)"
 }
