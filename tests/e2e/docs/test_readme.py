@@ -81,7 +81,7 @@ def test_the_readme_works_as_typed_from_a_tarball_with_an_external_etcd():
         mgt1, mgt2, mgt3 = room.servers.values()
         for server in room.servers.values():
             for line in installation:
-                server.type_in_tree(f"export CC=clang-22; {line}")
+                server.type_in_tree(line)
         etcd = room.start_etcd()
         url = etcd.members[0].member_url
         options = "\n".join(settings).replace("https://10.0.0.11:2379", url).replace('"collective"', '"app"')
@@ -102,7 +102,7 @@ def test_the_readme_works_as_typed_from_a_tarball_with_an_external_etcd():
         # The built-in etcd needs the user and the folder that the second line makes.
         alone = room.switch_on("alone")
         for line in installation:
-            alone.type_in_tree(f"export CC=clang-22; {line}")
+            alone.type_in_tree(line)
         alone.type("nodedefine n1")
         alone.type("collective status --wait --timeout 60 && systemctl mask collectived-etcd.socket")
         assert "systemctl unmask collectived-etcd.socket" in alone.login("collective status --wait --timeout 0")[1]

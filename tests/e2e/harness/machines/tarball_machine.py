@@ -31,8 +31,9 @@ class Server(confluent_machine.Server):
                 [f"--bind={self.room.folder}/tree:/root/tree"])
 
     def type_in_tree(self, line):
-        status, out, err = self.ask("env", "-C", "/root/tree", "CFLAGS=-O0", f"MAKEFLAGS=-j{os.cpu_count()}",
-                                    "sh", "-c", line, timeout=4 * EVENTUALLY)
+        """With clang, as the README says for Debian 12. The host's settings for it may name files outside /usr."""
+        status, out, err = self.ask("env", "-C", "/root/tree", "CC=clang-22 --no-default-config", "CFLAGS=-O0",
+                                    f"MAKEFLAGS=-j{os.cpu_count()}", "sh", "-c", line, timeout=4 * EVENTUALLY)
         assert status == 0, f"[root@{self.name}]# {line}\n{out[-2000:]}{err[-2000:]}"
 
 
