@@ -187,12 +187,13 @@ static void note_deployments(const struct standalone *s, struct notes *notes)
 		CLEANUP(freep) char *profile = harmful_value(s, i, DEPLOYMENT_PENDING);
 		CLEANUP(freep) char *armed = harmful_value(s, i, APIKEY_ARMED);
 		CLEANUP(freep) char *token = harmful_value(s, i, APIKEY_TOKEN);
-		CLEANUP(freep) char *lock = value_of(s, i, DEPLOYMENT_LOCK);
+		CLEANUP(freep) char *lock = NULL;
 
 		if (!profile && !armed && !token)
 			continue;
 		bitset_add(&waiting, i);
 		/* nodeattrib refuses the whole line if one of its nodes is locked. */
+		lock = value_of(s, i, DEPLOYMENT_LOCK);
 		if (!text_eq(lock, "locked"))
 			comeback_hold(&held, db_node_name(s->db, i), profile ? profile : "",
 				armed ? armed : "");

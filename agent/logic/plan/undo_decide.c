@@ -344,8 +344,10 @@ static void guard_node(struct deciding *d, const char *name)
 	const char *why = objection(d, name, now, then);
 	bool overrides;
 
-	if (edit && *now && !*then && is_kept_by_restore(d, name))
+	if (edit && *now && !*then && is_kept_by_restore(d, name)) {
 		edit_drop(d->edits, edit);
+		return;
+	}
 	if (!why)
 		return;
 	edit_drop(d->edits, edit);

@@ -647,6 +647,21 @@ static void restore_on_recorded(struct command *cmd, int rc, const char *why, st
 	restore_succeed(cmd);
 }
 
+/* Completes the entry in the history, and ends the command. An entry for nothing would hide the last real change from a plain
+ * undo. */
+static void restore_record(struct restore *r)
+{
+	CLEANUP(freep) char *status = NULL;
+
+	if (!r->changed) {
+		restore_succeed(r->cmd);
+		return;
+	}
+	status = restore_report_status(r->mode, false, &r->counts);
+	restore_set_outcome(r, status);
+	restore_write(r, plan_new_empty(), restore_on_recorded);
+}
+
 /* Call it when the backup is in etcd, and after each deletion: makes the next one, or ends the command. */
 static void restore_write_next(struct command *cmd)
 {
@@ -664,16 +679,8 @@ static void restore_write_next(struct command *cmd)
 		restore_write(r, TAKE(r->delete_nodes), restore_on_written);
 		return;
 	}
-	/* An entry for nothing would hide the last real change from a plain undo. */
-	if (r->at == r->counts.deleted_groups && !r->changed) {
-		restore_succeed(cmd);
-		return;
-	}
 	if (r->at == r->counts.deleted_groups) {
-		CLEANUP(freep) char *status = restore_report_status(r->mode, false, &r->counts);
-
-		restore_set_outcome(r, status);
-		restore_write(r, plan_new_empty(), restore_on_recorded);
+		restore_record(r);
 		return;
 	}
 	if (command_awaits_current(cmd, restore_write_next))
