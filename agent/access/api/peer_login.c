@@ -34,15 +34,16 @@ uid_t peer_login_uid(pid_t pid)
 }
 
 /* sudo gives each command a terminal and a process session of its own, so that session counts only without one of the audit
- * system. The kernel numbers both kinds anew after each boot. */
+ * system. The kernel numbers both kinds anew after each boot. The session that has started a container has the number 0 in
+ * there, because its leader is outside. */
 int64_t peer_login_session(pid_t pid)
 {
 	static const struct hash_key key = {0};
 	CLEANUP(buf_done) struct buf name = BUF_INIT(128);
 	const int64_t audit = read_audit_number(pid, "sessionid");
-	const pid_t leader = pid > 0 ? getsid(pid) : 0;
+	const pid_t leader = pid > 0 ? getsid(pid) : -1;
 
-	if (audit == UNSET && leader <= 0)
+	if (audit == UNSET && leader < 0)
 		return 0;
 	(void)!file_read(BOOT_ID_FILE, &name, NULL);
 	if (audit == UNSET)
