@@ -49,6 +49,7 @@ include tests/unit/confluent/apikey/fragment.mk
 include tests/unit/confluent/installers/fragment.mk
 include tests/unit/confluent/follow/fragment.mk
 include tests/unit/monitoring/check/fragment.mk
+include tests/unit/monitoring/status/fragment.mk
 check_PROGRAMS += $(UNIT_TESTS)
 TESTS += $(UNIT_TESTS)
 # Each of these takes ten seconds or more on a busy machine, and is left to `make check-all`.

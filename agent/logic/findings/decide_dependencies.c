@@ -74,15 +74,20 @@ void decide_invalid_keys(const struct facts *f, enum finding_id id, struct findi
 {
 	const struct dependencies *d = &f->depends;
 	CLEANUP(freep) char *detail = NULL;
+	struct finding *finding;
 
-	if (d->invalid_key)
-		detail = xasprintf("%s%s: %s", d->invalid_keys > 1 ? ", such as " : ": ",
-			d->invalid_key, d->invalid_why);
-	if (d->invalid_keys)
-		findings_add_named(list, id, NULL, d->invalid_keys, detail, d->invalid_key);
-	if (d->invalid_keys && !d->invalid_key)
-		finding_set_remedy(&list->at[list->n - 1],
-			"Correct or delete the keys that journalctl -u collectived names");
+	if (!d->invalid_keys)
+		return;
+	if (d->invalid_key && d->invalid_keys > 1)
+		detail = xasprintf(", such as %s", d->invalid_key);
+	finding = findings_add_named(list, id, NULL, d->invalid_keys, detail, d->invalid_key);
+	if (detail)
+		finding_set_quote(finding, ": %s", d->invalid_why);
+	else if (d->invalid_key)
+		finding_set_quote(finding, ": %s: %s", d->invalid_key, d->invalid_why);
+	else
+		finding_set_remedy(
+			finding, "Correct or delete the keys that journalctl -u collectived names");
 }
 
 /* ---- other members ---- */
@@ -100,7 +105,7 @@ static void decide_port(const struct facts *f, const struct port_facts *port, en
 	finding = findings_add(list, id, f->name, (size_t)port->port, detail);
 	finding->peer = xstrdup(port->member);
 	if (port->unrouted) {
-		finding_set_remedy(finding,
+		finding_set_local_remedy(finding,
 			"On %s, add a route to %s; or on %s, set member.address to an address that "
 			"all members reach, and restart collectived",
 			f->name, port->unrouted, port->member);
@@ -211,13 +216,13 @@ void decide_files(const struct facts *f, enum finding_id id, struct findings *li
 	if (err_command(error))
 		finding_set_command(finding, err_command(error));
 	else if (f->depends.file_remedy)
-		finding_set_remedy(finding, "On %s, %s", f->name, f->depends.file_remedy);
+		finding_set_local_remedy(finding, "On %s, %s", f->name, f->depends.file_remedy);
 }
 
 void decide_next_start(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (f->depends.start_error)
-		finding_set_remedy(findings_add(list, id, f->name, 0, f->depends.start_error),
+		finding_set_local_remedy(findings_add(list, id, f->name, 0, f->depends.start_error),
 			"On %s, %s", f->name, f->depends.start_remedy);
 }
 
@@ -325,19 +330,22 @@ void decide_nodes_failing(const struct facts *f, enum finding_id id, struct find
 
 	if (!d->failing_node)
 		return;
-	finding = findings_add_named(list, id, f->name, 0, d->failing_error, d->failing_node);
+	finding = findings_add_named(list, id, f->name, 0, NULL, d->failing_node);
+	finding_set_quote(finding, ": %s", d->failing_error ? d->failing_error : "");
 	if (!d->failing_node_moved)
 		return;
 	node = findings_quote(d->failing_node);
-	finding_set_remedy(finding,
+	finding_set_local_remedy(finding,
 		"Its nodes have moved. After the repair, on %s: collective on --here nodepower %s",
 		f->name, node);
 }
 
 void decide_hardware(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	if (longer(f->depends.hardware_error_age, ERROR_AGE_MIN))
-		findings_add_own(f, id, list, f->depends.hardware_error);
+	const char *error = f->depends.hardware_error;
+
+	if (error && longer(f->depends.hardware_error_age, ERROR_AGE_MIN))
+		finding_set_quote(findings_add(list, id, f->name, 0, NULL), ": %s", error);
 }
 
 void decide_confluent_setup(const struct facts *f, enum finding_id id, struct findings *list)
@@ -350,7 +358,7 @@ void decide_confluent_setup(const struct facts *f, enum finding_id id, struct fi
 		return;
 	detail = xasprintf("%s: %s", works ? "would not work after a restart" : "does not work",
 		d->setup_error);
-	finding_set_remedy(
+	finding_set_local_remedy(
 		findings_add(list, id, f->name, 0, detail), "On %s: %s", f->name, d->setup_remedy);
 }
 
@@ -362,14 +370,18 @@ void decide_confluent_port(const struct facts *f, enum finding_id id, struct fin
 
 void decide_confluent_unused(const struct facts *f, enum finding_id id, struct findings *list)
 {
+	struct finding *finding;
+
 	if (!f->depends.confluent_unused)
 		return;
-	if (f->depends.managed)
-		findings_add(
-			list, id, f->name, 0, ", so no member drives the hardware of its nodes")
-			->level = LEVEL_WARNING;
-	else
+	if (!f->depends.managed) {
 		findings_add_own(f, id, list, "");
+		return;
+	}
+	finding = findings_add(
+		list, id, f->name, 0, ", so no member drives the hardware of its nodes");
+	finding->parts.plural = xstrdup(", so no member drives the hardware of their nodes");
+	finding->level = LEVEL_WARNING;
 }
 
 void decide_bridge_outdated(const struct facts *f, enum finding_id id, struct findings *list)

@@ -258,17 +258,21 @@ void decide_outage(const struct facts *f, enum finding_id id, struct findings *l
 {
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
+		const char *delay = m->outage_failed ? "" : " after hardware.delay";
 		CLEANUP(freep) char *detail = NULL;
+		struct finding *finding;
 
 		if (!m->outage || m->outage_starting || !m->active)
 			continue;
-		detail = xasprintf("%s: %s",
-			f->paused ? "automatic moves are paused"
-			: m->outage_failed
-				? "its nodes go to other candidates"
-				: "its nodes go to other candidates after hardware.delay",
-			m->outage);
-		findings_add(list, id, m->name, 0, detail);
+		if (f->paused) {
+			finding = findings_add(list, id, m->name, 0, "automatic moves are paused");
+		} else {
+			detail = xasprintf("its nodes go to other candidates%s", delay);
+			finding = findings_add(list, id, m->name, 0, detail);
+			finding->parts.plural =
+				xasprintf("their nodes go to other candidates%s", delay);
+		}
+		finding_set_quote(finding, ": %s", m->outage);
 	}
 }
 

@@ -7,16 +7,30 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-/* Continues a sentence about n nodes with one of them and its attributes. The caller frees the result. */
+/* Continues a sentence about n nodes with one of them. The caller frees the result. */
 static char *example_text(const char *before, size_t n, const struct node_example *e)
 {
 	if (!e->node)
 		return xstrdup(before);
-	return xasprintf("%s%s%s (collective.manager=%s%s%s%s)", before,
-		n == 1 ? ": " : "; for example, node ", e->node, e->manager,
+	return xasprintf("%s%s%s", before, n == 1 ? ": " : "; for example, node ", e->node);
+}
+
+/* finding may be NULL. */
+static void example_quote(struct finding *finding, const struct node_example *e)
+{
+	if (!finding || !e->node)
+		return;
+	finding_set_quote(finding, " (collective.manager=%s%s%s%s)", e->manager,
 		e->no_member ? ", which is not a member" : "",
 		e->candidates ? "; collective.managercandidates=" : "",
 		e->candidates ? e->candidates : "");
+}
+
+/* Both may be NULL. */
+static void reason_quote(struct finding *finding, const char *reason)
+{
+	if (finding)
+		finding_set_quote(finding, ": %s", reason ? reason : "");
 }
 
 /* ---- nodes that can't be managed now ---- */
@@ -28,6 +42,7 @@ static struct finding *nodes_add(struct findings *list, enum finding_id id, size
 	struct finding *finding =
 		n ? findings_add_named(list, id, NULL, n, detail, e->manager) : NULL;
 
+	example_quote(finding, e);
 	/* there is no such member to start; remedies are public, so this one does not repeat the value */
 	if (finding && e->no_member)
 		finding_set_remedy(finding,
@@ -107,8 +122,9 @@ void decide_unmanaged(const struct facts *f, enum finding_id id, struct findings
 void decide_broken_attributes(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (f->nodes.broken)
-		findings_add_named(list, id, NULL, f->nodes.broken, f->nodes.why_broken,
-			f->nodes.first_broken);
+		reason_quote(findings_add_named(
+				     list, id, NULL, f->nodes.broken, NULL, f->nodes.first_broken),
+			f->nodes.why_broken);
 }
 
 void decide_kept(const struct facts *f, enum finding_id id, struct findings *list)
@@ -142,13 +158,14 @@ void decide_casualties(const struct facts *f, enum finding_id id, struct finding
 
 /* ---- nodes that would not fail over ---- */
 
-/* On a single server none would. */
-static void outlook_add(const struct facts *f, enum finding_id id, struct findings *list, size_t n,
-	const char *detail)
+/* On a single server none would. NULL: there is no finding. */
+static struct finding *outlook_add(const struct facts *f, enum finding_id id, struct findings *list,
+	size_t n, const char *detail)
 {
-	if (n && f->n_members > 1)
-		findings_add_named(list, id, NULL, n, detail,
-			f->nodes.most_affected ? f->nodes.most_affected : f->name);
+	if (!n || f->n_members <= 1)
+		return NULL;
+	return findings_add_named(list, id, NULL, n, detail,
+		f->nodes.most_affected ? f->nodes.most_affected : f->name);
 }
 
 void decide_no_other_candidate(const struct facts *f, enum finding_id id, struct findings *list)
@@ -156,17 +173,18 @@ void decide_no_other_candidate(const struct facts *f, enum finding_id id, struct
 	CLEANUP(freep)
 	char *detail = example_text("", f->nodes.no_other, &f->nodes.example.no_other);
 
-	outlook_add(f, id, list, f->nodes.no_other, detail);
+	example_quote(
+		outlook_add(f, id, list, f->nodes.no_other, detail), &f->nodes.example.no_other);
 }
 
 void decide_unusable_candidates(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	outlook_add(f, id, list, f->nodes.unusable, f->nodes.why_unusable);
+	reason_quote(outlook_add(f, id, list, f->nodes.unusable, NULL), f->nodes.why_unusable);
 }
 
 void decide_unknown_candidates(const struct facts *f, enum finding_id id, struct findings *list)
 {
-	outlook_add(f, id, list, f->nodes.unknown, f->nodes.first_unknown);
+	reason_quote(outlook_add(f, id, list, f->nodes.unknown, NULL), f->nodes.first_unknown);
 }
 
 void decide_no_candidates(const struct facts *f, enum finding_id id, struct findings *list)
@@ -174,7 +192,8 @@ void decide_no_candidates(const struct facts *f, enum finding_id id, struct find
 	CLEANUP(freep)
 	char *detail = example_text("", f->nodes.no_candidates, &f->nodes.example.no_candidates);
 
-	outlook_add(f, id, list, f->nodes.no_candidates, detail);
+	example_quote(outlook_add(f, id, list, f->nodes.no_candidates, detail),
+		&f->nodes.example.no_candidates);
 }
 
 /* ---- nodes that are not where they belong ---- */

@@ -49,6 +49,7 @@ enum finding_id finding_find(const char *id)
 /* A field whose argument is NULL is printed as its label. */
 struct arguments {
 	const char *member, *n, *detail, *name;
+	bool several; /* members */
 };
 
 struct line {
@@ -85,8 +86,9 @@ static char *line_copy(const char *s)
 static void line_add_field(
 	struct line *line, const char *word, size_t len, const struct arguments *a)
 {
-	const char *bar = memchr(word, '|', len);
 	const char *equals = memchr(word, '=', len);
+	const char *slash = equals ? NULL : memchr(word, '/', len);
+	const char *bar = slash ? slash : memchr(word, '|', len);
 	const char *label = equals ? equals + 1 : word;
 	const char *value = text_starts(word, "member}") ? a->member
 			    : text_starts(word, "name=") ? a->name
@@ -97,7 +99,7 @@ static void line_add_field(
 		line_add(line, value, strlen(value));
 	else if (!bar)
 		line_add(line, label, len - (size_t)(label - word));
-	else if (text_eq(a->n, "1"))
+	else if (slash ? !a->several : text_eq(a->n, "1"))
 		line_add(line, word, (size_t)(bar - word));
 	else
 		line_add(line, bar + 1, len - (size_t)(bar + 1 - word));
@@ -121,14 +123,74 @@ static char *findings_expand(const char *pattern, const struct arguments *a)
 	return xstrndup(line.text, line.len);
 }
 
-size_t finding_public_len(const char *id, const char *text)
+/* field: the beginning of a field, such as "{detail=". */
+static bool template_has(const char *template, const char *field)
 {
-	enum finding_id row = finding_find(id);
-	const char *values = strstr(text, " (collective.");
+	return strstr(template, field) != NULL;
+}
 
-	if (row == FINDING_ROWS || finding_rows[row].quotes)
-		return strcspn(text, ":");
-	return values ? (size_t)(values - text) : strlen(text);
+static char *parts_expand(
+	const struct finding_parts *parts, const char *template, const char *member, bool several)
+{
+	CLEANUP(freep) char *n = xasprintf("%zu", parts->n);
+	const char *detail = several && parts->plural ? parts->plural : parts->detail;
+
+	return findings_expand(
+		template, &(struct arguments){member, n, detail, parts->name, several});
+}
+
+static struct finding_parts parts_copy(const char *sentence, const struct shared_parts *parts)
+{
+	return (struct finding_parts){.sentence = sentence,
+		.n = parts->n,
+		.detail = line_copy(parts->detail ? parts->detail : ""),
+		.plural = parts->plural ? line_copy(parts->plural) : NULL,
+		.name = parts->name ? line_copy(parts->name) : NULL,
+		.quote = line_copy(parts->quote ? parts->quote : "")};
+}
+
+static void parts_done(struct finding_parts *parts)
+{
+	free(parts->detail);
+	free(parts->plural);
+	free(parts->name);
+	free(parts->quote);
+}
+
+static void finding_render(struct finding *f)
+{
+	CLEANUP(freep)
+	char *sentence = parts_expand(&f->parts, f->parts.sentence, f->member, false);
+	CLEANUP(freep) char *text = xasprintf("%s%s", sentence, f->parts.quote);
+
+	free(f->text);
+	free(f->public_text);
+	f->text = line_copy(text);
+	f->public_text = *f->parts.quote ? TAKE(sentence) : NULL;
+}
+
+char *finding_plural(const struct finding *finding, size_t members)
+{
+	CLEANUP(freep) char *subject = xasprintf("%zu members", members);
+
+	return parts_expand(&finding->parts, finding->parts.sentence, subject, true);
+}
+
+/* A part that only the remedy shows makes no difference. */
+bool findings_are_alike(const struct finding *a, const struct finding *b)
+{
+	const struct finding_parts *x = &a->parts, *y = &b->parts;
+
+	if (!x->sentence || x->sentence != y->sentence || !template_has(x->sentence, "{member}"))
+		return false;
+	if (template_has(x->sentence, "{n}") && x->n != y->n)
+		return false;
+	if (template_has(x->sentence, "{detail=") && !text_eq(x->detail, y->detail))
+		return false;
+	if (template_has(x->sentence, "{name=") && (x->name || y->name) &&
+		!text_eq(x->name, y->name))
+		return false;
+	return text_eq(x->quote, y->quote) && a->stale == b->stale;
 }
 
 /* ---- the list ---- */
@@ -136,13 +198,16 @@ size_t finding_public_len(const char *id, const char *text)
 static struct finding *findings_append(
 	struct findings *list, const char *id, enum finding_level level, const char *member)
 {
+	enum finding_id row = finding_find(id);
 	struct finding *f;
 
 	list->at = xgrow(list->at, list->n, sizeof(*list->at));
 	f = &list->at[list->n];
 	*f = (struct finding){.level = level,
 		.member = xstrdup(member),
-		.order = (size_t)finding_find(id) << 20 | list->n};
+		.local_remedy =
+			row != FINDING_ROWS && template_has(finding_rows[row].remedy, "{member}"),
+		.order = (size_t)row << 20 | list->n};
 	snprintf(f->id, sizeof(f->id), "%s", id);
 	list->n++;
 	return f;
@@ -168,15 +233,17 @@ struct finding *findings_add_named(struct findings *list, enum finding_id id, co
 	size_t n, const char *detail, const char *name)
 {
 	const struct finding_row *row = &finding_rows[id];
-	char number[24];
-	CLEANUP(freep) char *word = name ? findings_quote(name) : NULL;
-	const struct arguments a = {member ? member : "", number, detail ? detail : "", word};
-	struct finding *f = findings_append(list, row->id, row->level, a.member);
+	const char *command = row->command ? row->command : "collective show -v";
+	struct finding *f = findings_append(list, row->id, row->level, member ? member : "");
 
-	snprintf(number, sizeof(number), "%zu", n);
-	f->text = findings_expand(row->sentence, &a);
-	f->remedy = findings_expand(row->remedy, &a);
-	f->command = findings_expand(row->command ? row->command : "collective show -v", &a);
+	f->parts = (struct finding_parts){.sentence = row->sentence,
+		.n = n,
+		.detail = line_copy(detail ? detail : ""),
+		.name = name ? findings_quote(name) : NULL,
+		.quote = xstrdup("")};
+	finding_render(f);
+	f->remedy = parts_expand(&f->parts, row->remedy, f->member, false);
+	f->command = parts_expand(&f->parts, command, f->member, false);
 	return f;
 }
 
@@ -197,24 +264,113 @@ void finding_set_remedy(struct finding *finding, const char *fmt, ...)
 	va_start(ap, fmt);
 	finding->remedy = xvasprintf(fmt, ap);
 	va_end(ap);
+	finding->local_remedy = false;
+}
+
+void finding_set_local_remedy(struct finding *finding, const char *fmt, ...)
+{
+	va_list ap;
+
+	free(finding->remedy);
+	va_start(ap, fmt);
+	finding->remedy = xvasprintf(fmt, ap);
+	va_end(ap);
+	finding->local_remedy = true;
+}
+
+void finding_set_quote(struct finding *finding, const char *fmt, ...)
+{
+	CLEANUP(freep) char *quote = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	quote = xvasprintf(fmt, ap);
+	va_end(ap);
+	free(finding->parts.quote);
+	finding->parts.quote = line_copy(quote);
+	finding_render(finding);
+}
+
+void finding_set_sentence(struct finding *finding, const char *sentence)
+{
+	finding->parts.sentence = sentence;
+	finding_render(finding);
+}
+
+void finding_set_stale(struct finding *finding)
+{
+	CLEANUP(freep) char *text = xasprintf("%s" FINDING_STALE, finding->text);
+
+	free(finding->text);
+	finding->text = line_copy(text);
+	finding->stale = true;
 }
 
 void finding_set_command(struct finding *finding, const char *command)
 {
 	free(finding->command);
 	finding->command = line_copy(command);
-	finding_set_remedy(finding, "On %s: %s", finding->member, finding->command);
+	finding_set_local_remedy(finding, "On %s: %s", finding->member, finding->command);
 }
 
 struct finding *findings_add_copy(struct findings *list, const char *id, enum finding_level level,
 	const char *member, const char *text, const char *remedy, const char *command)
 {
+	enum finding_id row = finding_find(id);
 	struct finding *f = findings_append(list, id, level, member);
 
+	/* Without parts nothing says where a quote begins. Only a row that members share, and that has none, is safe. */
+	if (row == FINDING_ROWS || finding_rows[row].quotes || finding_rows[row].scope != SCOPE_OWN)
+		f->public_text = xstrdup(member);
 	f->text = line_copy(text);
 	f->remedy = line_copy(remedy);
 	f->command = line_copy(command);
 	return f;
+}
+
+struct finding *findings_add_clone(struct findings *list, const struct finding *finding)
+{
+	struct finding *f = findings_append(list, finding->id, finding->level, finding->member);
+	const struct finding_parts *p = &finding->parts;
+
+	f->parts = parts_copy(
+		p->sentence, &(struct shared_parts){p->n, p->detail, p->plural, p->name, p->quote});
+	f->text = line_copy(finding->text);
+	f->remedy = line_copy(finding->remedy);
+	f->command = line_copy(finding->command);
+	f->public_text = xstrdup_null(finding->public_text);
+	f->silenced = finding->silenced;
+	f->stale = finding->stale;
+	f->local_remedy = finding->local_remedy;
+	return f;
+}
+
+static void finding_done(struct finding *f)
+{
+	parts_done(&f->parts);
+	free(f->member);
+	free(f->peer);
+	free(f->text);
+	free(f->public_text);
+	free(f->remedy);
+	free(f->command);
+}
+
+void finding_adopt_parts(struct finding *finding, const struct shared_parts *parts)
+{
+	enum finding_id row = finding_find(finding->id);
+	CLEANUP(finding_done) struct finding made = {0};
+
+	if (row == FINDING_ROWS)
+		return;
+	made.member = xstrdup(finding->member);
+	made.parts = parts_copy(finding_rows[row].sentence, parts);
+	finding_render(&made);
+	if (!text_eq(made.text, finding->text))
+		return;
+	finding->parts = made.parts;
+	made.parts = (struct finding_parts){0};
+	finding_render(finding);
 }
 
 void findings_add_own(
@@ -274,15 +430,6 @@ static int findings_compare(const void *x, const void *y)
 	return (a->order > b->order) - (a->order < b->order);
 }
 
-static void finding_done(struct finding *f)
-{
-	free(f->member);
-	free(f->peer);
-	free(f->text);
-	free(f->remedy);
-	free(f->command);
-}
-
 /* A finding whose function has raised its level reports more than a consequence, such as an alarm of etcd. */
 static bool finding_explains(
 	const struct finding_row *row, const char *member, const struct finding *f)
@@ -332,7 +479,7 @@ static void findings_withhold_remedies(struct findings *list, const char *member
 		if (row == FINDING_ROWS || !finding_rows[row].needs_files)
 			continue;
 		if (!*f->member || text_eq(f->member, member_without_files))
-			finding_set_remedy(f,
+			finding_set_local_remedy(f,
 				"First fix the mount of /var/lib/confluent on %s, or its file "
 				"server",
 				member_without_files);
@@ -437,9 +584,10 @@ int findings_print_markdown(struct buf *b)
 		CLEANUP(freep) char *remedy = findings_expand(row->remedy, &a);
 		bool quoted = !text_starts(row->sentence, "{detail=");
 
-		rc = buf_printf(b, "| `%s` | %s | %s%s%s%s | %s |\n", row->id,
+		rc = buf_printf(b, "| `%s` | %s | %s%s%s%s%s | %s |\n", row->id,
 			finding_level_name(row->level), quoted ? "`" : "", quoted ? sentence : "",
-			quoted ? "`<br>" : "", row->cause ? row->cause : "", remedy);
+			row->quotes ? row->quotes : "", quoted ? "`<br>" : "",
+			row->cause ? row->cause : "", remedy);
 	}
 	return rc;
 }

@@ -24,14 +24,10 @@ static bool is_same_kind(const struct finding *a, const struct finding *b)
 	       text_eq(a->id, b->id);
 }
 
-/* The sentences differ only in the member's name. Since when a member is offline is shown with the member. */
+/* Since when a member is offline is shown with the member. */
 static bool is_equal(const struct finding *a, const struct finding *b)
 {
-	const char *x = strstr(a->text, a->member), *y = strstr(b->text, b->member);
-
-	return is_offline(a) || (x && y && x - a->text == y - b->text &&
-					memcmp(a->text, b->text, (size_t)(x - a->text)) == 0 &&
-					text_eq(x + strlen(a->member), y + strlen(b->member)));
+	return is_offline(a) || findings_are_alike(a, b);
 }
 
 static bool has_many_variants(const struct findings *list, const struct finding *first)
@@ -68,32 +64,33 @@ static char *names_text(const char **names, size_t n)
 	return buf_take(&b);
 }
 
-/* The sentence with "8 members" in place of the name, and its words in the plural up to the first colon. */
-static char *plural_text(const struct finding *f, size_t n, const char *names)
+/* The names stand before a quote, so that they are public. Without a quote their place is a matter of punctuation: a
+ * sentence that has a colon already gets them in parentheses before it. The caller frees the text and *public_text. */
+static char *plural_text(const struct finding *f, size_t n, const char *names, char **public_text)
 {
-	static const char *const words[][2] = {{"its", "their"}, {"is", "are"}, {"was", "were"},
-		{"has", "have"}, {"does", "do"}, {"needs", "need"}, {"lacks", "lack"},
-		{"gets", "get"}, {"refuses", "refuse"}};
-	const char *name = strstr(f->text, f->member), *at = name + strlen(f->member);
-	struct buf b = BUF_INIT(2 * FINDING_TEXT_MAX);
-	/* a verb changes only if the member is its subject */
-	size_t usable = name == f->text ? ARRAY_SIZE(words) : 1;
+	CLEANUP(freep) char *sentence = finding_plural(f, n);
+	const char *stale = f->stale ? FINDING_STALE : "";
+	const char *colon = strstr(sentence, ": ");
 
-	(void)!buf_printf(&b, "%.*s%zu members", (int)(name - f->text), f->text, n);
-	while (*at && !text_starts(at, ": ")) {
-		size_t len = MAX(strcspn(at, " :"), (size_t)1), i = 0;
-
-		while (i < usable && !(len == strlen(words[i][0]) && text_starts(at, words[i][0])))
-			i++;
-		(void)!(i < usable ? buf_str(&b, words[i][1]) : buf_add(&b, at, len));
-		usable = *at == ' ' ? usable : 1;
-		at += len;
+	if (f->public_text) {
+		*public_text = xasprintf("%s (%s)", sentence, names);
+		return xasprintf("%s%s%s", *public_text, f->parts.quote, stale);
 	}
-	if (*at || finding_public_len(f->id, ":") == 0)
-		(void)!buf_printf(&b, " (%s)%s", names, at);
-	else
-		(void)!buf_printf(&b, ": %s", names);
-	return buf_take(&b);
+	if (colon)
+		return xasprintf(
+			"%.*s (%s)%s%s", (int)(colon - sentence), sentence, names, colon, stale);
+	return xasprintf("%s%s: %s", sentence, stale, names);
+}
+
+/* The caller frees the text and *public_text. */
+static char *similar_text(const struct finding *f, size_t n, const char *names, char **public_text)
+{
+	CLEANUP(freep)
+	char *start = xasprintf("%zu members (%s) have similar findings; for example, ", n, names);
+
+	if (f->public_text)
+		*public_text = xasprintf("%s%s", start, f->public_text);
+	return xasprintf("%s%s", start, f->text);
 }
 
 /* One remedy stands for all offline members, so it advises deletion only if none is expected back. The caller frees it. */
@@ -112,25 +109,29 @@ static char *offline_remedy(const struct findings *list, const char *example)
 	return xasprintf("Start them, or delete each, as in: collective delete %s", example);
 }
 
-static struct finding *add_merged(const struct findings *list, struct findings *lines,
-	const struct finding *f, const char **members, size_t n, bool equal)
+static void add_merged(const struct findings *list, struct findings *lines, const struct finding *f,
+	const char **members, size_t n, bool equal)
 {
 	CLEANUP(freep) char *names = names_text(members, n);
 	CLEANUP(freep) char *text = NULL;
 	CLEANUP(freep) char *remedy = NULL;
+	char *public_text = NULL;
+	struct finding *line;
 
 	if (is_offline(f)) {
 		text = xasprintf("%zu members are offline: %s", n, names);
 		remedy = offline_remedy(list, *members);
 	} else {
-		text = equal ? plural_text(f, n, names)
-			     : xasprintf("%zu members (%s) have similar findings; for example, %s",
-				       n, names, f->text);
-		remedy = xasprintf("%s%s", f->remedy,
-			strstr(f->remedy, f->member) ? "; likewise for the others" : "");
+		text = equal ? plural_text(f, n, names, &public_text)
+			     : similar_text(f, n, names, &public_text);
+		remedy = xasprintf(
+			"%s%s", f->remedy, f->local_remedy ? "; likewise for the others" : "");
 	}
-	return findings_add_copy(
+	line = findings_add_copy(
 		lines, f->id, f->level, "", text, remedy, "collective status --all");
+	free(line->public_text);
+	line->public_text = public_text;
+	line->silenced = f->silenced;
 }
 
 size_t findings_merge(const struct findings *list, struct findings *lines)
@@ -142,7 +143,6 @@ size_t findings_merge(const struct findings *list, struct findings *lines)
 	for (size_t i = 0; i < list->n; i++) {
 		const struct finding *f = &list->at[i];
 		bool varied = !done[i] && has_many_variants(list, f);
-		struct finding *line;
 		size_t n = 1;
 
 		if (done[i])
@@ -164,12 +164,10 @@ size_t findings_merge(const struct findings *list, struct findings *lines)
 				   (varied || is_equal(f, &list->at[j]));
 		if (n > 1) {
 			first = MIN(first, lines->n);
-			line = add_merged(list, lines, f, members, n, !varied);
+			add_merged(list, lines, f, members, n, !varied);
 		} else {
-			line = findings_add_copy(
-				lines, f->id, f->level, f->member, f->text, f->remedy, f->command);
+			findings_add_clone(lines, f);
 		}
-		line->silenced = f->silenced;
 	}
 	return first;
 }

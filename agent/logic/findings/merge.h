@@ -8,8 +8,9 @@
 
 #include "findings/findings.h"
 
-/* Adds the lines to an empty list, in the order of the findings. A merged line is about no member, and has the names
- * before any colon that finding_public_len() could cut at. Returns the index of the first merged line; SIZE_MAX: none. */
+/* Adds the lines to an empty list, in the order of the findings. A merged line is about no member, and its public text
+ * has the names. Findings without parts are merged only if there are many, as "similar findings". Returns the index of
+ * the first merged line; SIZE_MAX: none. */
 size_t findings_merge(const struct findings *list, struct findings *lines);
 
 #endif

@@ -44,9 +44,19 @@ static const char *verdict_why_not_redundant(const struct facts *f)
 				 : "that takes a third member that is eligible to lead";
 }
 
-static void verdict_summarize(
-	const struct facts *f, const struct findings *list, size_t serious, char *dst, size_t size)
+static void verdict_repeat(struct verdict *v, const struct finding *line, const char *more)
 {
+	snprintf(v->summary, sizeof(v->summary), "%s%s", line->text, more);
+	v->quotes = line->public_text != NULL;
+	if (v->quotes)
+		snprintf(v->public_summary, sizeof(v->public_summary), "%s", line->public_text);
+}
+
+static void verdict_summarize(
+	const struct facts *f, const struct findings *list, size_t serious, struct verdict *v)
+{
+	char *dst = v->summary;
+	const size_t size = sizeof(v->summary);
 	int tolerated = verdict_tolerated(f);
 	const char *nodes = f->tolerance.nodes.text;
 	bool redundant = verdict_allowed(f) > 0, critical;
@@ -59,12 +69,12 @@ static void verdict_summarize(
 		snprintf(dst, size, "%s has no quorum", f->name);
 	else if (!critical && merged && !merged->silenced && merged->level == LEVEL_WARNING &&
 		 (first == 0 || finding_find(merged->id) == FINDING_OFFLINE))
-		snprintf(dst, size, "%s%s", merged->text,
+		verdict_repeat(v, merged,
 			redundant && tolerated == 0 ? "; it can lose no further server" : "");
 	else if (!critical && redundant && tolerated == 0 && !f->tolerance.servers)
 		snprintf(dst, size, "it can lose no further server");
 	else if (critical || serious == 1)
-		snprintf(dst, size, "%s", lines.at[0].text);
+		verdict_repeat(v, &lines.at[0], "");
 	else if (serious)
 		snprintf(dst, size, "there are %zu warnings", serious);
 	else if (!redundant)
@@ -91,5 +101,6 @@ void verdict_decide(const struct facts *f, const struct findings *list, struct v
 		serious += !list->at[i].silenced && list->at[i].level > LEVEL_NOTICE;
 	ret->name = names[worst ? worst->level : LEVEL_NOTICE];
 	ret->health = worst ? finding_level_name(worst->level) : "ok";
-	verdict_summarize(f, list, serious, ret->summary, sizeof(ret->summary));
+	ret->quotes = false;
+	verdict_summarize(f, list, serious, ret);
 }

@@ -14,6 +14,9 @@ struct verdict {
 	const char *name;   /* "ok", "degraded" or "critical" */
 	const char *health; /* the worst level, or "ok" */
 	char summary[FINDING_TEXT_MAX];
+	/* If the summary repeats a finding that has a public text, this is that text. */
+	char public_summary[FINDING_TEXT_MAX];
+	bool quotes;
 };
 
 /* How many servers may fail, whichever they are, so that etcd keeps its majority and a member can lead, when all work. */

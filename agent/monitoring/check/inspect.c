@@ -101,7 +101,8 @@ int inspect_run(void)
 	CLEANUP(buf_done) struct buf output = BUF_INIT(REPORT_MAX);
 	CLEANUP(json_freep) json *order = NULL;
 	CLEANUP(json_freep) json *report = json_new_object();
-	struct inspection in = {.report = report};
+	CLEANUP(json_freep) json *full = json_new_object();
+	struct inspection in = {.report = report, .full = full};
 	struct err err = {""};
 	double seconds, reserve;
 

@@ -100,6 +100,7 @@ struct web {
 	struct http_tls tls;
 	unsigned open;
 	bool reached;
+	bool api_failed, uuid_failed; /* a problem names that path already */
 	struct floating floating;
 	const char *rejected;	  /* one of them at which the certificate was */
 	struct cert *certificate; /* the first one that nodes would accept */
@@ -111,18 +112,31 @@ struct web_request {
 	const char *address, *path;
 };
 
+static bool *web_path_failed(const struct web_request *r)
+{
+	return text_eq(r->path, WEB_API) ? &r->web->api_failed : &r->web->uuid_failed;
+}
+
 static void web_judge(const struct web_request *r, const struct http_response *response)
 {
 	struct inspection *in = r->web->in;
-	bool api = text_eq(r->path, WEB_API);
-	const char *before = json_text(json_get(in->problems, "web"));
+	bool api = text_eq(r->path, WEB_API), *failed = web_path_failed(r);
 
-	if (before && strstr(before, r->path))
+	if (*failed)
 		return;
 	if (response->status != (api ? 401 : 200))
 		inspect_problem(in, "web", "%s returns status %d", r->path, response->status);
 	else if (!api && !text_starts(response->body, json_text(json_at(in->report, "uuid"))))
 		inspect_problem(in, "web", "%s has unexpected content", r->path);
+	else
+		return;
+	*failed = true;
+}
+
+static void web_report_error(const struct web_request *r, const char *why)
+{
+	inspect_problem(r->web->in, "web", "%s: %s", r->path, why);
+	*web_path_failed(r) = true;
 }
 
 /* A web server need not listen at every address, but where it does, its certificate has to fit. */
@@ -140,7 +154,7 @@ static void web_on_done(const struct http_response *response, void *arg)
 	else if (response->rc == -EPROTO && text_eq(r->path, WEB_UUID))
 		inspect_problem(w->in, "certificate", "%s", r->address);
 	else if (response->rc != -EPROTO && response->sent)
-		inspect_problem(w->in, "web", "%s: %s", r->path, response->why);
+		web_report_error(r, response->why);
 	else if (!*w->unreached.text)
 		err_set(&w->unreached, 0, "%s", response->why);
 	w->reached |= response->status || response->sent || response->rc == -EPROTO;

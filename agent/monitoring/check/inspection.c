@@ -15,7 +15,6 @@
 #include "base/text.h"
 
 #define PROBLEM_MAX 240
-#define MORE	    ", and more"
 
 void inspect_problem(struct inspection *in, const char *problem, const char *fmt, ...)
 {
@@ -24,7 +23,7 @@ void inspect_problem(struct inspection *in, const char *problem, const char *fmt
 	CLEANUP(freep) char *all = NULL;
 	va_list ap;
 
-	if (before && strstr(before, MORE))
+	if (json_get(in->full, problem))
 		return;
 	va_start(ap, fmt);
 	item = xvasprintf(fmt, ap);
@@ -40,8 +39,12 @@ void inspect_problem(struct inspection *in, const char *problem, const char *fmt
 		json_set_str(in->problems, problem, item);
 		return;
 	}
-	all = strlen(before) + strlen(item) > PROBLEM_MAX ? xasprintf("%s" MORE, before)
-							  : xasprintf("%s, %s", before, item);
+	if (strlen(before) + strlen(item) > PROBLEM_MAX) {
+		all = xasprintf("%s, and more", before);
+		json_set_bool(in->full, problem, true);
+	} else {
+		all = xasprintf("%s, %s", before, item);
+	}
 	json_replace_str(in->problems, problem, all);
 }
 

@@ -20,6 +20,7 @@ struct inspection {
 	const char *name, *files, *etc;
 	usec_t until; /* long work ends then, so that there is a report */
 	json *report, *problems;
+	json *full; /* has the names of the problems whose lists take no more items */
 };
 
 DEFINE_CLEANUP(DIR *, closedir)

@@ -18,6 +18,7 @@
 struct group {
 	enum finding_id id;
 	char *reason;
+	char *profile; /* that the reason names; NULL: none */
 	struct buf names;
 	size_t n;
 };
@@ -52,7 +53,8 @@ struct visit {
 	struct buf text;
 };
 
-static void visit_report(struct visit *v, enum finding_id id, const char *reason)
+static void visit_report(
+	struct visit *v, enum finding_id id, const char *reason, const char *profile)
 {
 	struct pending *p = v->p;
 	struct group *g = p->groups;
@@ -61,12 +63,14 @@ static void visit_report(struct visit *v, enum finding_id id, const char *reason
 		g++;
 	/* each row keeps room for a group without a reason, which takes the rest */
 	if (g == p->groups + p->n_groups && p->n_groups >= GROUPS_MAX - 8 && *reason) {
-		visit_report(v, id, "");
+		visit_report(v, id, "", NULL);
 		return;
 	}
 	if (g == p->groups + p->n_groups)
-		p->groups[p->n_groups++] = (struct group){
-			.id = id, .reason = xstrdup(reason), .names = BUF_INIT(TEXT_MAX)};
+		p->groups[p->n_groups++] = (struct group){.id = id,
+			.reason = xstrdup(reason),
+			.profile = xstrdup_null(profile),
+			.names = BUF_INIT(TEXT_MAX)};
 	if (g->n++ < NAMED_MAX && buf_printf(&g->names, "%s%s", g->n > 1 ? ", " : "",
 					  db_node_name(v->db, v->node)) < 0)
 		abort();
@@ -132,7 +136,7 @@ static bool visit_on_any_address(const char *name, const struct db_value *value,
 	if (!found || text_eq(found->node, db_node_name(v->db, v->node)))
 		return true;
 	reason = xasprintf(" (%s of %s)", found->text, found->node);
-	visit_report(v, FINDING_PENDING_TWIN, reason);
+	visit_report(v, FINDING_PENDING_TWIN, reason, NULL);
 	return false;
 }
 
@@ -172,11 +176,11 @@ static void visit_profile(struct visit *v, const char *profile, bool pxe, const 
 	}
 	reason = xasprintf(" (%s%s)", profile, buf_cstr(&lacking));
 	if (lacks || !any)
-		visit_report(v, FINDING_PENDING_PROFILE, reason);
+		visit_report(v, FINDING_PENDING_PROFILE, reason, profile);
 	else if (!pxe && no_image)
-		visit_report(v, FINDING_PENDING_PXE, reason);
+		visit_report(v, FINDING_PENDING_PXE, reason, profile);
 	else if (!pxe)
-		visit_report(v, FINDING_PENDING_HTTPS, "");
+		visit_report(v, FINDING_PENDING_HTTPS, "", NULL);
 }
 
 static void visit_node(struct visit *v)
@@ -197,13 +201,13 @@ static void visit_node(struct visit *v)
 	p->count++;
 	db_node_each(v->db, v->node, visit_on_own_address, v);
 	if (p->n_addresses == addresses)
-		visit_report(v, FINDING_PENDING_UNKNOWN, "");
+		visit_report(v, FINDING_PENDING_UNKNOWN, "", NULL);
 	set = candidates_of(v->candidates, v->node, NULL, &why);
 	bitset_copy(&active, &p->active);
 	if (set)
 		bitset_intersect(&active, set);
 	if (why || bitset_empty(&active))
-		visit_report(v, FINDING_PENDING_CANDIDATES, "");
+		visit_report(v, FINDING_PENDING_CANDIDATES, "", NULL);
 	else
 		visit_profile(v, profile, pxe, set);
 }
@@ -259,11 +263,8 @@ void pending_add_findings(const struct pending *p, struct findings *list)
 		CLEANUP(freep)
 		char *detail = xasprintf("%s%s%s", buf_cstr(&g->names),
 			g->n > NAMED_MAX ? ", and more" : "", g->reason);
-		/* a reason that has a profile begins with it: " (PROFILE on mgt1)" */
-		const char *reason = g->reason + strspn(g->reason, " (");
-		CLEANUP(freep) char *profile = xstrndup(reason, strcspn(reason, " )"));
 
-		findings_add_named(list, g->id, NULL, g->n, detail, *profile ? profile : NULL);
+		findings_add_named(list, g->id, NULL, g->n, detail, g->profile);
 	}
 }
 
@@ -294,6 +295,7 @@ void pending_free(struct pending *p)
 	}
 	for (size_t i = 0; i < p->n_groups; i++) {
 		free(p->groups[i].reason);
+		free(p->groups[i].profile);
 		buf_done(&p->groups[i].names);
 	}
 	bitset_done(&p->active);

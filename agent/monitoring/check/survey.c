@@ -182,13 +182,9 @@ static void judge_setups(const struct check_survey *s, struct findings *list)
 	for (size_t i = 0; i < g.findings.n; i++) {
 		const struct finding *f = &g.findings.at[i];
 		enum finding_id id = finding_find(f->id);
-		struct finding *copy;
 
-		if (id != FINDING_CONFLUENT_SETUP && id != FINDING_CONFLUENT_PORT)
-			continue;
-		copy = findings_add_copy(list, f->id, finding_rows[id].level, f->member, f->text,
-			f->remedy, f->command);
-		copy->silenced = f->silenced;
+		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_PORT)
+			findings_add_clone(list, f)->level = finding_rows[id].level;
 	}
 }
 

@@ -44,14 +44,37 @@ static const char *share_behind(const struct own_facts *facts)
 	return "{\"behind\":true,\"findings\":[]}";
 }
 
-/* Leaves `value` empty if there is nothing to share. The least important findings are left out if there are too many. */
+/* The parts are only in the key. The answer of `status` lacks them, because the HTTP listener serves it. */
+static json *share_finding(const struct finding *finding, bool with_parts)
+{
+	const struct finding_parts *p = &finding->parts;
+	json *row = finding_to_json(finding), *parts;
+
+	if (!with_parts || !p->sentence)
+		return row;
+	parts = json_set(row, "parts", json_new_object());
+	json_set_number(parts, "n", (int64_t)p->n);
+	json_set_str(parts, "detail", p->detail);
+	if (p->plural)
+		json_set_str(parts, "plural", p->plural);
+	if (p->name)
+		json_set_str(parts, "name", p->name);
+	if (*p->quote)
+		json_set_str(parts, "quote", p->quote);
+	json_set_bool(parts, "local_remedy", finding->local_remedy);
+	return row;
+}
+
+/* Leaves `value` empty if there is nothing to share. If there are too many findings, their parts are left out first, and
+ * then the least important findings. */
 static void share_encode(
 	const struct findings *own, const struct own_facts *facts, struct buf *value)
 {
 	const bool has_facts = facts->confluent || facts->listen || facts->site ||
 			       facts->unreached || facts->floating;
+	bool parts = true;
 
-	for (size_t n = own->n; n || has_facts; n--) {
+	for (size_t n = own->n; n || has_facts; parts = false) {
 		CLEANUP(json_freep) json *record = json_new_object();
 		json *list;
 
@@ -70,9 +93,11 @@ static void share_encode(
 			json_set_str(record, "floating_held", facts->floating_held);
 		list = json_set(record, "findings", json_new_array());
 		for (size_t i = 0; i < n; i++)
-			json_add(list, finding_to_json(&own->at[i]));
+			json_add(list, share_finding(&own->at[i], parts));
 		if (json_print(record, value) == 0 || n == 0)
 			return;
+		if (!parts)
+			n--;
 	}
 }
 
@@ -214,11 +239,25 @@ static enum finding_level share_level(const char *name)
 	return text_eq(name, finding_level_name(LEVEL_CRITICAL)) ? LEVEL_CRITICAL : LEVEL_WARNING;
 }
 
-static bool share_read_finding(
-	const json *row, const char *member, bool current, struct findings *list)
+static void share_read_parts(const json *object, struct finding *finding)
+{
+	struct shared_parts parts = {0};
+	double n;
+
+	if (json_number(object, "n", &n, NULL) < 0 || !(n >= 0 && n <= UINT32_MAX))
+		return;
+	parts.n = (size_t)n;
+	parts.detail = json_text(json_get(object, "detail"));
+	parts.plural = json_text(json_get(object, "plural"));
+	parts.name = json_text(json_get(object, "name"));
+	parts.quote = json_text(json_get(object, "quote"));
+	finding_adopt_parts(finding, &parts);
+	json_as_bool(json_get(object, "local_remedy"), &finding->local_remedy);
+}
+
+bool share_read_finding(const json *row, const char *member, bool current, struct findings *list)
 {
 	const char *id, *level, *text, *remedy, *command;
-	CLEANUP(freep) char *dated = NULL;
 	struct finding *copy;
 	bool silenced;
 
@@ -229,8 +268,11 @@ static bool share_read_finding(
 		json_str_or(row, "command", "collective status", &command, NULL) < 0 ||
 		json_bool_or(row, "silenced", false, &silenced, NULL) < 0)
 		return false;
-	dated = xasprintf("%s%s", text, current ? "" : " (as last known)");
-	copy = findings_add_copy(list, id, share_level(level), member, dated, remedy, command);
+	copy = findings_add_copy(list, id, share_level(level), member, text, remedy, command);
+	if (json_is_object(json_get(row, "parts")))
+		share_read_parts(json_get(row, "parts"), copy);
+	if (!current)
+		finding_set_stale(copy);
 	copy->silenced = silenced;
 	/* what was last known explains nothing of the present */
 	copy->minor = !current || json_get(row, "minor");

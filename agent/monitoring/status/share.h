@@ -3,12 +3,12 @@
  * A member that has neither has no key, so a healthy one writes once at most.
  *
  *     {"confluent":"3.15.6","pyghmi":"1.6.2","site":"51c0…","unreached":"mgt2,mgt3",
- *      "findings":[{"id","level","text","remedy","command","silenced"}]}
+ *      "findings":[{"id","level","text","remedy","command","silenced","parts"}]}
  *
  * A member that gets no data from etcd writes {"behind":true,"findings":[]}: small packets may still pass.
  *
- * The texts are in the key, so that a member can show the findings of a later release. A write that fails is repeated
- * by the next share_update().
+ * The texts are in the key, so that a member can show the findings of a later release. The parts are there for
+ * findings/merge.h. A write that fails is repeated by the next share_update().
  */
 #ifndef STATUS_SHARE_H
 #define STATUS_SHARE_H
@@ -28,8 +28,10 @@ void share_update(
 
 /* The value that the key should have; new. "": it should not exist. */
 char *share_value(const struct findings *own, const struct own_facts *facts);
-/* As in the key, and in the answer of `status`; new. */
+/* As in the answer of `status`; new. The key has the parts, too. */
 json *finding_to_json(const struct finding *finding);
+/* Adds one finding of that member's key. current: this member has quorum. False: the row is not valid. */
+bool share_read_finding(const json *row, const char *member, bool current, struct findings *list);
 /* Adds the findings of the other active members to g->findings, and what else they have shared to their facts. */
 void share_read(struct gather *g);
 

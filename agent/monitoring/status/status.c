@@ -434,14 +434,16 @@ json *status_own_json(struct status *s)
 
 void status_add_unknown(struct gather *g, const char *member, const char *subject, const char *why)
 {
-	const struct finding_row *row = &finding_rows[FINDING_UNKNOWN];
-	CLEANUP(freep)
-	char *text = xasprintf("the current state of %s is not known: %s", subject, why);
-	CLEANUP(freep)
-	char *remedy = xasprintf("If this persists, see collective show -v on %s", member);
+	const bool whole = text_eq(subject, member);
+	CLEANUP(freep) char *detail = xasprintf("%s is not known: %s", subject, why);
+	struct finding *finding =
+		findings_add(&g->findings, FINDING_UNKNOWN, member, 0, whole ? why : detail);
 
-	findings_add_copy(
-		&g->findings, row->id, row->level, member, text, remedy, "collective show -v");
+	/* Only a sentence with {member} can stand for several members that have not answered. */
+	finding_set_sentence(
+		finding, whole ? "the current state of {member} is not known: {detail=REASON}"
+			       : "the current state of {detail=SUBJECT is not known: REASON}");
+	finding_set_local_remedy(finding, "If this persists, see collective show -v on %s", member);
 }
 
 /* ---- questions of other members ---- */

@@ -13,6 +13,7 @@
 #include "copy/replica.h"
 #include "database/database.h"
 #include "failover/executor.h"
+#include "findings/merge.h"
 #include "hardware/hardware.h"
 #include "hardware/outcome_watch.h"
 #include "hardware/relay.h"
@@ -26,6 +27,7 @@
 #include "record/orders.h"
 #include "status/gather.h"
 #include "status/parts.h"
+#include "status/share.h"
 #include "status/status.h"
 #include "web/metrics.h"
 #include "web/page.h"
@@ -175,31 +177,30 @@ static int answer_page(const struct web *web, struct httpd_answer *answer)
 	return buf_str(&answer->body, (const char *)web_page_html);
 }
 
-/* list: the name of an array of findings. */
-static void remove_attributes(json *status, const char *list)
+static void set_public(json *object, const char *name, const char *public_text)
 {
-	json *findings = json_new_array();
-	const json *finding;
+	CLEANUP(freep) char *text = xasprintf("%s: collective status has the details", public_text);
 
-	json_foreach (finding, json_get(status, list)) {
-		const char *text = json_text(json_get(finding, "text"));
-		json *copy = json_add(findings, json_clone(finding));
-		size_t kept = finding_public_len(json_text(json_get(finding, "id")), text);
-		CLEANUP(freep) char *cut = NULL;
-
-		if (!text[kept])
-			continue;
-		cut = xasprintf("%.*s: collective status has the details", (int)kept, text);
-		json_replace_str(copy, "text", cut);
-		/* the summary may be this sentence, or its beginning */
-		if (strncmp(json_text(json_get(status, "summary")), text, kept + 1) == 0)
-			json_replace_str(status, "summary", cut);
-	}
-	json_remove(status, list);
-	json_set(status, list, findings);
+	json_replace_str(object, name, text);
 }
 
-/* The reason of a failover may end like the finding `outage`: with a colon and confluent's error. */
+/* Replaces an array of findings by one without their quotes. */
+static void set_public_findings(json *status, const char *name, const struct findings *list)
+{
+	json *array;
+
+	json_remove(status, name);
+	array = json_set(status, name, json_new_array());
+	for (size_t i = 0; i < list->n; i++) {
+		json *row = json_add(array, finding_to_json(&list->at[i]));
+
+		if (list->at[i].public_text)
+			set_public(row, "text", list->at[i].public_text);
+	}
+}
+
+/* The reason of a failover may end like the finding `outage`: with a colon and confluent's error. The history
+ * stores the reason as one string, so the colon is all that marks the error. */
 static json *public_history(const struct history *history)
 {
 	CLEANUP(json_freep) json *latest = history ? history_latest(history, PAGE_HISTORY) : NULL;
@@ -215,7 +216,7 @@ static json *public_history(const struct history *history)
 		if (!reason || !text_eq(json_text(json_get(entry, "kind")),
 				       history_kind_name(HISTORY_FAILOVER)))
 			continue;
-		cut = xstrndup(reason, finding_public_len(finding_rows[FINDING_OUTAGE].id, reason));
+		cut = xstrndup(reason, strcspn(reason, ":"));
 		json_replace_str(copy, "reason", cut);
 		text = history_sentence(copy);
 		json_replace_str(copy, "text", text);
@@ -225,11 +226,15 @@ static json *public_history(const struct history *history)
 
 static int answer_status(const struct web *web, struct httpd_answer *answer)
 {
-	CLEANUP(json_freep) json *status = status_json(web->config.status);
+	CLEANUP(gather_done) struct gather g = {0};
+	CLEANUP(json_freep) json *status = status_json_of(web->config.status, &g);
+	CLEANUP(findings_done) struct findings lines = {0};
 
-	remove_attributes(status, "findings");
-	if (json_get(status, "merged"))
-		remove_attributes(status, "merged");
+	set_public_findings(status, "findings", &g.findings);
+	if (findings_merge(&g.findings, &lines) != SIZE_MAX)
+		set_public_findings(status, "merged", &lines);
+	if (g.verdict.quotes)
+		set_public(status, "summary", g.verdict.public_summary);
 	json_set(status, "history", public_history(status_history(web->config.status)));
 	/* the browser's clock may differ */
 	json_set_seconds(status, "now", clock_wall());

@@ -239,7 +239,7 @@ START_TEST(findings_about_nodes_name_one_and_its_values)
 	facts.nodes.left_alone = 1;
 	facts.nodes.example.left_alone = (struct node_example){"n1", "mtg2", NULL, true};
 	expect_finding("left_alone", "critical", "1 node has an inactive manager");
-	ck_assert_str_eq(list.at[0].text + finding_public_len("left_alone", list.at[0].text),
+	ck_assert_str_eq(text_after(list.at[0].text, list.at[0].public_text),
 		" (collective.manager=mtg2, which is not a member)");
 	ck_assert_str_eq(
 		list.at[0].remedy, "Correct collective.manager of n1, or invite that server");
@@ -255,12 +255,56 @@ START_TEST(findings_about_nodes_name_one_and_its_values)
 }
 END_TEST
 
+static const char *public_text_of_copy(const char *id, const char *text)
+{
+	return findings_add_copy(&list, id, LEVEL_WARNING, "mgt1", text, "", "")->public_text;
+}
+
 START_TEST(what_may_quote_an_attribute_is_not_public)
 {
-	ck_assert_uint_eq(finding_public_len("hardware", "mgt1: n1: a value"), strlen("mgt1"));
-	ck_assert_uint_eq(
-		finding_public_len("of_a_later_release", "mgt1: a value"), strlen("mgt1"));
-	ck_assert_uint_eq(finding_public_len("guard", "mgt1: an error"), strlen("mgt1: an error"));
+	ck_assert_str_eq(public_text_of_copy("hardware", "mgt1: n1: a value"), "mgt1");
+	ck_assert_str_eq(public_text_of_copy("of_a_later_release", "mgt1: a value"), "mgt1");
+	ck_assert_str_eq(public_text_of_copy("left_alone", "n1 (collective.manager=x)"), "mgt1");
+	ck_assert_ptr_null(public_text_of_copy("guard", "mgt1: an error"));
+}
+END_TEST
+
+START_TEST(each_quote_is_left_out_of_the_public_text)
+{
+	const struct node_example example = {"n1", "a-value", "a-value", false};
+	size_t quotes = 0;
+
+	facts.nodes.broken = facts.nodes.unusable = facts.nodes.unknown = 1;
+	facts.nodes.why_broken = facts.nodes.why_unusable = facts.nodes.first_unknown = "a-value";
+	facts.nodes.kept = facts.nodes.no_other = facts.nodes.no_candidates = 2;
+	facts.nodes.example.kept = facts.nodes.example.no_other = example;
+	facts.nodes.example.no_candidates = example;
+	facts.depends.invalid_keys = (size_t)_i;
+	facts.depends.invalid_key = facts.depends.failing_node = "n1";
+	facts.depends.invalid_why = facts.depends.failing_error = "a-value";
+	facts.depends.hardware_error = members[1].outage = "a-value";
+	facts.depends.hardware_error_age = 60 * USEC_PER_SEC;
+	decide();
+	for (const struct finding *f = list.at; f < list.at + list.n; f++) {
+		quotes += strstr(f->text, "a-value") != NULL;
+		ck_assert_ptr_null(strstr(f->public_text ? f->public_text : f->text, "a-value"));
+	}
+	ck_assert_uint_eq(quotes, 10);
+}
+END_TEST
+
+START_TEST(a_summary_that_repeats_a_quote_has_a_public_form)
+{
+	members[1].outage = members[2].outage = "a-value";
+	decide();
+	ck_assert_str_eq(verdict.summary,
+		"2 members can't drive hardware, and their nodes go to other "
+		"candidates after hardware.delay (mgt2, mgt3): a-value");
+	ck_assert(verdict.quotes);
+	ck_assert_str_eq(text_after(verdict.summary, verdict.public_summary), ": a-value");
+	members[1].outage = members[2].outage = NULL;
+	decide();
+	ck_assert(!verdict.quotes);
 }
 END_TEST
 
@@ -593,6 +637,8 @@ static Suite *make_suite(void)
 		t, unreadable_files_explain_missing_profiles_but_not_the_outage_of_another_member);
 	tcase_add_test(t, findings_about_nodes_name_one_and_its_values);
 	tcase_add_test(t, what_may_quote_an_attribute_is_not_public);
+	tcase_add_loop_test(t, each_quote_is_left_out_of_the_public_text, 1, 3);
+	tcase_add_test(t, a_summary_that_repeats_a_quote_has_a_public_form);
 	tcase_add_test(t, healthy_sites_have_no_finding);
 	tcase_add_test(t, rows_about_this_member);
 	tcase_add_test(t, what_is_not_known_is_not_ok);

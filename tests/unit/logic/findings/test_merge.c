@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "findings/decide.h"
 #include "tests/lib/suite.h"
 
 static struct findings list, lines;
@@ -21,8 +22,10 @@ static void add(enum finding_id id, int first, int last, const char *detail)
 	for (int i = first; i <= last; i++) {
 		CLEANUP(freep) char *name = xasprintf("mgt%d", i);
 		CLEANUP(freep) char *own = xasprintf("error %d", i);
+		struct finding *f = findings_add(&list, id, name, 2, detail ? detail : own);
 
-		findings_add(&list, id, name, 2, detail ? detail : own);
+		if (finding_rows[id].quotes)
+			finding_set_quote(f, ": %s", detail ? detail : own);
 	}
 }
 
@@ -52,13 +55,14 @@ START_TEST(each_kind_is_one_line_with_public_names)
 	line = lines.at;
 	ck_assert_msg(strstr(line->text, "30 members") && strstr(line->text, "mgt[1-30]"), "%s",
 		line->text);
-	if (finding_rows[_i / 2].quotes)
-		ck_assert_uint_ge(finding_public_len(line->id, line->text),
-			(size_t)(strchr(line->text, ']') - line->text));
+	if (finding_rows[_i / 2].quotes) {
+		ck_assert_ptr_nonnull(strstr(line->public_text, "mgt[1-30]"));
+		ck_assert_ptr_null(strchr(line->public_text, ':'));
+	}
 }
 END_TEST
 
-/* This fails for a new or reworded row whose verb merge.c does not know. */
+/* This fails for a new or reworded row whose verb lacks its second form, as in {is/are}. */
 START_TEST(each_verb_after_the_members_is_in_the_plural)
 {
 	const char *verb;
@@ -95,6 +99,64 @@ START_TEST(findings_of_one_member_stay_apart)
 }
 END_TEST
 
+static const struct {
+	enum finding_id id;
+	const char *detail, *text, *remedy;
+} plurals[] = {
+	{FINDING_ADDRESS_LOST, "10.0.0.1", NULL,
+		"On mgt1: systemctl restart collectived; likewise for the others"},
+	{FINDING_CONFIG_INVALID, "its line 3",
+		"2 members have an error in their configuration, and would not "
+		"start with it (mgt1, mgt2): its line 3",
+		NULL},
+	{FINDING_MEMBER_PORT, "mgt3: timeout",
+		"2 members can't reach port 2/tcp of mgt3 (mgt1, mgt2): timeout",
+		"Check that collectived is running there, and allow the port in the firewall"},
+	{FINDING_HARDWARE, "a value", "2 members (mgt1, mgt2): a value", NULL},
+	/* Its detail is only in the remedy. */
+	{FINDING_KEY_MISSING, NULL,
+		"2 members lack the collective key, so it can't read or write "
+		"secrets: mgt1, mgt2",
+		NULL},
+};
+
+START_TEST(the_plural_comes_from_the_row)
+{
+	add(plurals[_i].id, 1, 2, plurals[_i].detail);
+	ck_assert_uint_eq(merge(), 0);
+	if (plurals[_i].text)
+		ck_assert_str_eq(lines.at[0].text, plurals[_i].text);
+	if (plurals[_i].remedy)
+		ck_assert_str_eq(lines.at[0].remedy, plurals[_i].remedy);
+}
+END_TEST
+
+START_TEST(a_name_that_is_also_a_word_of_the_sentence_is_merged)
+{
+	findings_add(&list, FINDING_ETCD_BEHIND, "e", 0, NULL);
+	findings_add(&list, FINDING_ETCD_BEHIND, "on", 0, NULL);
+	merge();
+	ck_assert_str_eq(lines.at[0].text, "etcd on 2 members is behind the other voters: e, on");
+}
+END_TEST
+
+START_TEST(findings_without_parts_stay_apart_until_there_are_many)
+{
+	for (int i = 1; i <= _i; i++) {
+		CLEANUP(freep) char *name = xasprintf("mgt%d", i);
+		CLEANUP(freep) char *text = xasprintf("%s: a value", name);
+
+		findings_add_copy(&list, "hardware", LEVEL_WARNING, name, text, "", "");
+	}
+	merge();
+	ck_assert_uint_eq(lines.n, _i == 3 ? 3 : 1);
+	ck_assert_str_eq(
+		lines.at[0].public_text, _i == 3 ? "mgt1"
+						 : "4 members (mgt1, mgt2, mgt3, mgt4) have "
+						   "similar findings; for example, mgt1");
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("findings_merge");
@@ -106,6 +168,9 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, each_verb_after_the_members_is_in_the_plural, 0, FINDING_ROWS);
 	tcase_add_test(t, a_few_variants_stay_apart);
 	tcase_add_test(t, findings_of_one_member_stay_apart);
+	tcase_add_loop_test(t, the_plural_comes_from_the_row, 0, ARRAY_SIZE(plurals));
+	tcase_add_test(t, a_name_that_is_also_a_word_of_the_sentence_is_merged);
+	tcase_add_loop_test(t, findings_without_parts_stay_apart_until_there_are_many, 3, 5);
 	suite_add_tcase(s, t);
 	return s;
 }
