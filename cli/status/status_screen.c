@@ -78,16 +78,12 @@ static size_t clause_len(const char *text)
 }
 
 /* True: the first clause only says where it is, as in "mgt1: …" or "2 members (mgt1, mgt2): …". */
-static bool begins_with_place(const char *text)
+static bool begins_with_place(const json *finding)
 {
-	size_t word = strcspn(text, " ");
+	const char *text = answer_text(finding, "text");
 	size_t len = clause_len(text);
 
-	if (!text[len])
-		return false;
-	if (text_starts(text + word, " members ("))
-		return len == strcspn(text, ")") + 1;
-	return len < word;
+	return text[len] && (answer_is_set(finding, "names_first") || len < strcspn(text, " "));
 }
 
 /* The summary follows a colon. So where it repeats a finding, the details are left to that finding. The caller frees the
@@ -104,7 +100,7 @@ static char *headline(const json *answer)
 
 		if (!rest)
 			continue;
-		if (begins_with_place(text)) {
+		if (begins_with_place(it)) {
 			const char *what = text + len + strlen(": ");
 
 			return xasprintf(

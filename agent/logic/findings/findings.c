@@ -368,8 +368,7 @@ void finding_adopt_parts(struct finding *finding, const struct shared_parts *par
 	finding_render(&made);
 	if (!text_eq(made.text, finding->text))
 		return;
-	finding->parts = made.parts;
-	made.parts = (struct finding_parts){0};
+	finding->parts = parts_copy(finding_rows[row].sentence, parts);
 	finding_render(finding);
 }
 

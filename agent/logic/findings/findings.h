@@ -31,8 +31,8 @@ enum finding_id {
 
 /* What the text of a finding is made from. No string is NULL, except as noted. */
 struct finding_parts {
-	const char *
-		sentence; /* a template as in findings.def; NULL: the finding came as text, and has no parts */
+	/* A template as in findings.def. NULL: the finding came as text, and has no parts. */
+	const char *sentence;
 	size_t n;
 	char *detail;
 	char *plural; /* the detail for several members; NULL: it is the same */
@@ -60,6 +60,7 @@ struct finding {
 	bool returns;	   /* its member is offline but expected back, so no remedy may delete it */
 	bool stale;	   /* the text ends with "(as last known)" */
 	bool local_remedy; /* the remedy names the member, so it does not serve for others */
+	bool names_first;  /* it is merged, and has nothing but its members before the colon */
 	size_t order;
 };
 

@@ -93,6 +93,13 @@ static char *similar_text(const struct finding *f, size_t n, const char *names, 
 	return xasprintf("%s%s", start, f->text);
 }
 
+static bool has_member_as_heading(const struct finding *f)
+{
+	const char *rest = f->parts.sentence ? text_after(f->parts.sentence, "{member}") : NULL;
+
+	return rest && (!*rest || *rest == ':');
+}
+
 /* One remedy stands for all offline members, so it advises deletion only if none is expected back. The caller frees it. */
 static char *offline_remedy(const struct findings *list, const char *example)
 {
@@ -132,6 +139,7 @@ static void add_merged(const struct findings *list, struct findings *lines, cons
 	free(line->public_text);
 	line->public_text = public_text;
 	line->silenced = f->silenced;
+	line->names_first = equal && has_member_as_heading(f);
 }
 
 size_t findings_merge(const struct findings *list, struct findings *lines)

@@ -14,9 +14,8 @@ struct verdict {
 	const char *name;   /* "ok", "degraded" or "critical" */
 	const char *health; /* the worst level, or "ok" */
 	char summary[FINDING_TEXT_MAX];
-	/* If the summary repeats a finding that has a public text, this is that text. */
-	char public_summary[FINDING_TEXT_MAX];
-	bool quotes;
+	bool quotes; /* the summary repeats a finding that has a public text */
+	char public_summary[FINDING_TEXT_MAX]; /* that text; valid only then */
 };
 
 /* How many servers may fail, whichever they are, so that etcd keeps its majority and a member can lead, when all work. */

@@ -212,6 +212,8 @@ json *finding_to_json(const struct finding *finding)
 	json_set_bool(row, "silenced", finding->silenced);
 	if (finding->minor)
 		json_set_bool(row, "minor", true);
+	if (finding->names_first)
+		json_set_bool(row, "names_first", true);
 	if (finding->peer)
 		json_set_str(row, "peer", finding->peer);
 	if (finding->until)

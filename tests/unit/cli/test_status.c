@@ -98,10 +98,11 @@ static json *degraded(void)
 
 static const struct {
 	const char *finding, *rest, *headline;
+	bool names_first;
 } headlines[] = {
 	{"mgt2 needs units that are masked: a.socket", "", "mgt2 needs units that are masked"},
 	{"mgt2: 1 hook has failed: status 3", "", "on mgt2, 1 hook has failed"},
-	{"2 members (a, b): /var is read-only", "", "on 2 members (a, b), /var is read-only"},
+	{"2 members (a, b): /var is read-only", "", "on 2 members (a, b), /var is read-only", true},
 	{"2 members are offline: a, b", "; and so on", "2 members are offline; and so on"},
 	{"mgt2 is being drained (by root: fan)", "", "mgt2 is being drained (by root: fan)"},
 };
@@ -115,7 +116,8 @@ START_TEST(the_headline_leaves_details_to_the_finding)
 	CLEANUP(json_freep) json *answer = new_answer("degraded", summary);
 	CLEANUP(freep) char *text = NULL;
 
-	add_finding(answer, "warning", headlines[_i].finding, "");
+	json_set_bool(add_finding(answer, "warning", headlines[_i].finding, ""), "names_first",
+		headlines[_i].names_first);
 	text = screen_of(answer, (struct status_screen){0});
 	ck_assert_str_eq(text, wanted);
 }

@@ -87,6 +87,7 @@ START_TEST(a_few_variants_stay_apart)
 	ck_assert_str_eq(lines.at[1].text, "2 members (mgt1, mgt2): the disk of /var is full");
 	ck_assert_str_eq(lines.at[2].text, "mgt2: the disk of /etc is full");
 	ck_assert(lines.at[3].silenced);
+	ck_assert(!lines.at[0].names_first && lines.at[1].names_first);
 }
 END_TEST
 
@@ -124,6 +125,7 @@ START_TEST(the_plural_comes_from_the_row)
 {
 	add(plurals[_i].id, 1, 2, plurals[_i].detail);
 	ck_assert_uint_eq(merge(), 0);
+	ck_assert(lines.at[0].names_first == (plurals[_i].id == FINDING_HARDWARE));
 	if (plurals[_i].text)
 		ck_assert_str_eq(lines.at[0].text, plurals[_i].text);
 	if (plurals[_i].remedy)
