@@ -7,7 +7,6 @@
 #include "etcd/client.h"
 #include "etcd/txn.h"
 #include "failover/env.h"
-#include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "member/txn_fence.h"
@@ -107,22 +106,22 @@ void history_upkeep_update(struct history_upkeep *u, const struct failover_view 
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
 	const char *prefix = member_prefix(u->env->member);
-	const char *writer = view->acting ? NULL : u->env->rt->identity->name;
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
-	size_t n = 0, max;
+	size_t n, max;
 
 	if (u->call || !view->live || view->revision < u->written ||
 		loop_now(u->env->rt->loop) < u->retry_at)
 		return;
+	if (!view->acting) {
+		u->presence_changes = 0;
+		return;
+	}
 	txn = etcd_txn_new();
 	max = etcd_items_max(member_etcd(u->env->member), ENTRIES_MAX);
-	if (view->acting)
-		n = upkeep_put_presence(u, txn, max);
-	else
-		u->presence_changes = 0;
-	if (history_overflows(u->env->history, writer))
-		n += history_prune(u->env->history, writer, txn, prefix, max - n);
-	if (n && txn_fence(txn, u->env->member, writer ? FENCE_MEMBER : FENCE_LEADER).may_write)
+	n = upkeep_put_presence(u, txn, max);
+	if (history_overflows(u->env->history))
+		n += history_prune(u->env->history, txn, prefix, max - n);
+	if (n && txn_fence(txn, u->env->member, FENCE_LEADER).may_write)
 		u->call = etcd_commit(
 			member_etcd(u->env->member), txn, &options, upkeep_on_written, u);
 }

@@ -1,6 +1,6 @@
 /*
  * struct history_upkeep: removes the oldest entries of the history, and adds those about members that went offline or
- * returned. The leader does both. Another member only removes what history_prune() allows it to.
+ * returned. Only the leader does either.
  *
  * One transaction is open at a time. The next one is built when the cache has its result, or 2 s after a failure.
  */

@@ -54,7 +54,7 @@ void rekey_add_history(const struct rekey_env *env, struct etcd_txn *txn, enum h
 
 /* ---- fences ---- */
 
-bool rekey_member_fence(const struct rekey_env *env, struct etcd_txn *txn)
+static bool rekey_member_fence(const struct rekey_env *env, struct etcd_txn *txn)
 {
 	keyring_guard(env->rt->identity, member_prefix(env->member), txn);
 	return txn_fence(txn, env->member, FENCE_MEMBER).may_write;

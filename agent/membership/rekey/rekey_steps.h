@@ -18,8 +18,6 @@ struct etcd_txn;
 /* Adds the conditions that this member leads and that rekey/state is unchanged. False: it does not
  * lead. */
 bool rekey_lead_fence(const struct rekey_env *env, struct etcd_txn *txn);
-/* The same for any member. False: it may not write. */
-bool rekey_member_fence(const struct rekey_env *env, struct etcd_txn *txn);
 
 /* -ENOENT: nothing is left to do in this step. -EACCES: this member may not do it now. */
 int rekey_step_txn(const struct rekey_env *env, enum rekey_step step, struct etcd_txn **ret,

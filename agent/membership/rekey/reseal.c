@@ -45,7 +45,6 @@ struct reseal {
 	bool nodes_done;
 	uint32_t *groups;
 	size_t n_groups, group;
-	bool in_accounts;
 	char *account; /* the key of the last one that was looked at; NULL: none */
 	/* values to be written */
 	struct value batch[BATCH];
@@ -130,7 +129,7 @@ static void reseal_look_at(struct reseal *r, const char *key, const struct db_va
 	r->found += rc == 0;
 	/* with a full batch: this node or group has too many values; the next pass seals the
 	 * others */
-	if ((!r->leads && !r->in_accounts) || r->n == r->limit)
+	if (!r->leads || r->n == r->limit)
 		return;
 	if (rc < 0) {
 		if (r->unreadable++ == 0)
@@ -202,7 +201,6 @@ static bool reseal_scan_accounts(struct reseal *r)
 {
 	const struct replica *replica = member_replica(r->env->member);
 
-	r->in_accounts = true;
 	for (const struct keys_row *row = keys_rows; row->name; row++) {
 		if (row->flags & KEYS_SEALED)
 			replica_each_below(replica, row->name, reseal_on_account, r);
@@ -265,7 +263,7 @@ static void reseal_commit(struct reseal *r)
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_new_batch(member_etcd(r->env->member));
 	const char *prefix = member_prefix(r->env->member);
 
-	if (!(r->leads ? rekey_lead_fence(r->env, txn) : rekey_member_fence(r->env, txn))) {
+	if (!rekey_lead_fence(r->env, txn)) {
 		reseal_finish(r, -EACCES);
 		return;
 	}

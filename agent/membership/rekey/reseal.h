@@ -26,8 +26,7 @@ struct reseal;
  * nothing was written. */
 typedef void reseal_done_fn(int rc, size_t found, int64_t revision, void *arg);
 
-/* since: the revision that the copy must have reached. leads false: only counts, but for users and user
- * groups, which a leader of release 0.2.0 does not know: any member seals them anew. */
+/* since: the revision that the copy must have reached. leads false: the pass only counts. */
 struct reseal *reseal_new(
 	const struct rekey_env *env, int64_t since, bool leads, reseal_done_fn *done, void *arg);
 /* done is not called any more. NULL is fine. */

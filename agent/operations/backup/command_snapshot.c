@@ -6,8 +6,7 @@
  *     {"end":{"name":MEMBER,"made":FILE,"snapshots":[…],"unknown":[…],"warnings":[TEXT,…]}}
  *
  * The happy path: the snapshot is fetched from a voter that has all that this member has seen. Then all members are
- * asked for their files, and the first that has answered gets the new one, too. Members of release 0.2.0 do not answer
- * that, and must not get it: they would remove a daily snapshot for it.
+ * asked for their files, and the first that has answered gets the new one, too.
  *
  * Failures: after a voter or a receiver has failed, the next one is tried. A snapshot that only this server has is a
  * success with a warning.

@@ -156,6 +156,7 @@ static bool is_typed_by(const struct history_entry *entry, const struct undo_cal
 	case HISTORY_INVITED:
 	case HISTORY_DELETED:
 	case HISTORY_REKEY_ORDERED:
+		/* Stored entries of these kinds may have only the beginning of a long name. */
 		return same_session ||
 		       strncmp(entry->actor, caller->user, HISTORY_ACTOR_MAX - 1) == 0;
 	default:

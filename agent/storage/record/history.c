@@ -77,14 +77,13 @@ static size_t history_folder_of(const char *key)
 }
 
 /* The folder must have an entry. */
-static const struct history_entry *history_end_of(
-	const struct history *h, size_t folder, bool newest)
+static const struct history_entry *history_oldest_of(const struct history *h, size_t folder)
 {
 	const struct list *at = &h->by_revision;
 	const struct history_entry *e;
 
 	do {
-		at = newest ? at->prev : at->next;
+		at = at->next;
 		e = list_entry(at, const struct history_entry, link);
 	} while (!text_starts(e->key, folders[folder]));
 	return e;
@@ -144,7 +143,7 @@ static void history_insert(struct history *h, struct history_entry *entry)
 	size_t i, folder = history_folder_of(entry->key);
 
 	if (h->in_folder[folder] == HISTORY_KEPT_MAX)
-		history_drop(h, history_lower_bound(h, history_end_of(h, folder, false)->key));
+		history_drop(h, history_lower_bound(h, history_oldest_of(h, folder)->key));
 	h->in_folder[folder]++;
 	i = history_lower_bound(h, entry->key);
 	memmove(h->at + i + 1, h->at + i, (h->n - i) * sizeof(*h->at));
@@ -459,36 +458,32 @@ void history_set_actor(struct history_entry *e, const char *actor)
 
 /* ---- pruning ---- */
 
-/* The number of entries of a folder that this member is to delete. */
-static size_t history_excess(const struct history *h, size_t folder, const char *writer)
+/* The number of entries of a folder that are to be deleted. */
+static size_t history_excess(const struct history *h, size_t folder)
 {
 	size_t slack = text_eq(folders[folder], KEY_EDITS) ? HISTORY_MAX / 10 - 1 : 0;
 
 	if (h->in_folder[folder] <= HISTORY_MAX + slack)
 		return 0;
-	if (writer && (text_eq(folders[folder], KEY_HISTORY) ||
-			      !text_eq(history_end_of(h, folder, true)->by, writer)))
-		return 0;
 	return h->in_folder[folder] - HISTORY_MAX;
 }
 
-bool history_overflows(const struct history *h, const char *writer)
+bool history_overflows(const struct history *h)
 {
 	for (size_t folder = 0; folder < FOLDERS; folder++) {
-		if (history_excess(h, folder, writer))
+		if (history_excess(h, folder))
 			return true;
 	}
 	return false;
 }
 
-size_t history_prune(const struct history *h, const char *writer, struct etcd_txn *txn,
-	const char *prefix, size_t max)
+size_t history_prune(const struct history *h, struct etcd_txn *txn, const char *prefix, size_t max)
 {
 	const struct history_entry *e;
 	size_t excess[FOLDERS], n = 0;
 
 	for (size_t folder = 0; folder < FOLDERS; folder++)
-		excess[folder] = history_excess(h, folder, writer);
+		excess[folder] = history_excess(h, folder);
 	list_foreach (e, &h->by_revision, link) {
 		size_t *left = &excess[history_folder_of(e->key)];
 		CLEANUP(freep) char *key = NULL;

@@ -237,14 +237,12 @@ const char *history_actor(const char *user, const char *origin, char ret[HISTORY
 /* Sets actor and origin from such a text. */
 void history_set_actor(struct history_entry *entry, const char *actor);
 
-/* True if a folder has more than HISTORY_MAX entries, and this member is to delete them: the leader
- * for all folders, another member for those whose newest entry it has written, because a leader of
- * release 0.2.0 knows only history/. writer: this member; NULL: it leads. */
-bool history_overflows(const struct history *history, const char *writer);
+/* True if a folder has more than HISTORY_MAX entries. The leader deletes the excess. */
+bool history_overflows(const struct history *history);
 /* Adds the deletion of the oldest of those entries, at most max of them, and returns their number.
  * The transaction needs no conditions for them, because an old entry is never written again. edits/ may
  * exceed HISTORY_MAX by a tenth, so that only one command in a hundred causes a deletion. */
-size_t history_prune(const struct history *history, const char *writer, struct etcd_txn *txn,
-	const char *prefix, size_t max);
+size_t history_prune(
+	const struct history *history, struct etcd_txn *txn, const char *prefix, size_t max);
 
 #endif

@@ -143,15 +143,12 @@ static void history_entry_set_moves(json *object, const struct history_entry *e)
 
 static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 {
-	/* Releases up to 0.3.0 refuse a longer actor in the folders that they read. */
-	size_t room = e->kind == HISTORY_CHANGED ? HISTORY_USER_MAX : HISTORY_ACTOR_MAX;
-	CLEANUP(freep) char *actor = xstrndup(e->actor, strnlen(e->actor, room - 1));
 	json *object = json_new_object();
 
 	json_set_str(object, "kind", kinds[e->kind].name);
 	json_set_seconds(object, "at", e->at);
 	history_entry_set_ascii(object, "by", e->by);
-	history_entry_set_ascii(object, "actor", actor);
+	history_entry_set_ascii(object, "actor", e->actor);
 	history_entry_set_ascii(object, "member", e->member);
 	history_entry_set_ascii(object, "from", e->from);
 	history_entry_set_ascii(object, "to", e->to);

@@ -482,11 +482,11 @@ START_TEST(the_oldest_are_removed)
 
 		put(path, "{\"kind\":\"paused\"}", i + 1);
 	}
-	ck_assert_uint_eq(history_prune(h, NULL, txn, "/c/", 10), 0);
+	ck_assert_uint_eq(history_prune(h, txn, "/c/", 10), 0);
 	ck_assert(!etcd_txn_writes(txn));
 	put("history/9", "{\"kind\":\"paused\"}", 2000);
 	put("history/8", "{\"kind\":\"paused\"}", 2001);
-	ck_assert_uint_eq(history_prune(h, NULL, txn, "/c/", 10), 2);
+	ck_assert_uint_eq(history_prune(h, txn, "/c/", 10), 2);
 	ck_assert_int_eq(etcd_txn_encode(txn, &b, NULL), 0);
 	/* /c/history/5000 and /c/history/4999 */
 	ck_assert_ptr_nonnull(strstr(buf_cstr(&b), "L2MvaGlzdG9yeS81MDAw"));
@@ -494,7 +494,7 @@ START_TEST(the_oldest_are_removed)
 	buf_done(&b);
 	etcd_txn_free(txn);
 	txn = etcd_txn_new();
-	ck_assert_uint_eq(history_prune(h, NULL, txn, "/c/", 1), 1);
+	ck_assert_uint_eq(history_prune(h, txn, "/c/", 1), 1);
 	etcd_txn_free(txn);
 	finish();
 }

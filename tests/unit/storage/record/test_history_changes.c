@@ -133,17 +133,15 @@ START_TEST(many_removals_displace_no_other_entry)
 	ck_assert_int_eq(give("history/1", "{\"kind\":\"failover\"}"), 0);
 	put(history_entry_new(&sentences[0].spec));
 	for (int i = 0; i < HISTORY_KEPT_MAX + 10; i++) {
-		ck_assert(history_overflows(h, NULL) == (i > HISTORY_MAX));
+		ck_assert(history_overflows(h) == (i > HISTORY_MAX));
 		put_removal("mgt2", "", 1, 1);
 	}
 	ck_assert_uint_eq(history_count(h), HISTORY_KEPT_MAX + 2);
 	ck_assert_ptr_nonnull(history_last(h, HISTORY_FAILOVER));
 	ck_assert_ptr_nonnull(history_last_about(h, HISTORY_DELETED, "mgt3"));
 	ck_assert_ptr_null(history_last_about(h, HISTORY_DELETED, "mgt1"));
-	/* besides the leader, only the member that has written the newest one deletes them */
-	ck_assert(!history_overflows(h, "mgt1") && history_overflows(h, "mgt2"));
-	ck_assert_uint_eq(history_prune(h, "mgt1", txn, "/c/", 100), 0);
-	ck_assert_uint_eq(history_prune(h, "mgt2", txn, "/c/", 100), 100);
+	ck_assert(history_overflows(h));
+	ck_assert_uint_eq(history_prune(h, txn, "/c/", 100), 100);
 	ck_assert_int_eq(etcd_txn_encode(txn, &b, NULL), 0);
 	/* /c/remova, /c/histor and /c/change */
 	ck_assert_ptr_nonnull(strstr(buf_cstr(&b), "L2MvcmVtb3Zh"));
