@@ -63,14 +63,15 @@ static int64_t barrier_withheld_here(const struct barrier *b)
 static void question_on_answer(int rc, const char *why UNUSED, const struct buf *answer, void *arg)
 {
 	struct question *q = arg;
-	bool older = rc == -EPROTONOSUPPORT;
+	/* A member that is too old to have this service never confirms, so waiting for it would hold up every node. */
+	bool lacks_service = rc == -EPROTONOSUPPORT;
 	int64_t withheld;
 
 	assert(q->member->question == q);
 	if (rc == 0 && answer->len && num_i64(answer->data, &withheld) == 0)
 		q->barrier->withheld = MAX(q->barrier->withheld, MIN(withheld, q->member->asked));
 	q->member->question = NULL;
-	rounds_answered(q->member, rc == 0 || older, loop_now(q->barrier->config.loop));
+	rounds_answered(q->member, rc == 0 || lacks_service, loop_now(q->barrier->config.loop));
 	barrier_changed(q->barrier);
 	free(q);
 }

@@ -27,7 +27,7 @@ struct supervisor_status {
 	const char *running; /* version of the process, as 3.4.23; "": none */
 	const char *
 		installed; /* version of the program on disk that a start would use; "": there is none */
-	struct etcd_programs programs; /* all on disk; a supervisor of release 0.2.0 names none */
+	struct etcd_programs programs; /* all on disk; a supervisor that is too old names none */
 	/* Why `installed` must not start, with the remedy; NULL: it may. A running etcd is not restarted then. */
 	const char *unfit;
 	bool old_log;	    /* see struct etcd_versions */

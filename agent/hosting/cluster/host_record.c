@@ -188,7 +188,8 @@ static const char *host_record_installed(const struct host_record_view *view, st
 	}
 	if (process->unfit)
 		err_set(unfit, 0, "%s", process->unfit);
-	/* A supervisor runs until the next boot. That of 0.2.0 checks nothing, and those up to 0.4.0 no patch level. */
+	/* No upgrade restarts the supervisor, so it may be too old to check the version. It would then restart a working
+	 * etcd with a program that can't read the data. */
 	else if ((!process->programs.n && *process->installed) ||
 		 etcd_version_is_older(process->running, process->installed))
 		(void)!etcd_version_check(process->installed, view->versions, unfit);

@@ -284,6 +284,7 @@ static void peer_on_ready(void *arg)
 	struct err err = {""};
 	int rc = peer->dialled ? peer_check_dialled(peer, &err) : peer_check_key(peer, &err);
 
+	/* Without the protocol, the other side would take the hello for a request to join. */
 	if (rc == 0 && !tls_protocol(stream_tls(peer->handshake)))
 		rc = err_set(&err, -EPROTONOSUPPORT,
 			"collectived on %s is too old to accept requests from other members: "

@@ -356,7 +356,8 @@ static bool writer_batch_takes(
 		batch->closed |= !independent;
 		return true;
 	}
-	/* An undo of 0.6.0 takes all writes between two entries of history for those of the second one's command. */
+	/* A command does not join writes that have no entry of history. An undo on a member that is too old would take
+	 * them for a part of the command, and revert them. */
 	if (plan_history(plan) && !plan_history(batch->parts[batch->n_parts - 1].job->plan))
 		return false;
 	for (size_t i = 0; i < batch->n && independent; i++)
