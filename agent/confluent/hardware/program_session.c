@@ -17,7 +17,7 @@
 /* A handover takes less. */
 #define CLOSED_DELAY (3 * USEC_PER_SEC)
 
-#define NO_QUORUM "no quorum: consoles are closed until it is restored (collective show)"
+#define NO_QUORUM PROGRAM_NO_QUORUM ": consoles are closed until it is restored (collective show)"
 #define CLOSED	  "the node's manager has closed its consoles for now (collective status)"
 #define ELSEWHERE "another member manages the node"
 

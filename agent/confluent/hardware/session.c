@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "hardware/lines.h"
+#include "hardware/program.h"
 #include "hardware/relay.h"
 #include "hardware/tunnel.h"
 #include "io/loop.h"
@@ -124,7 +125,7 @@ static void session_try_again(struct session *s, const char *why)
 	s->state = WAITING;
 	/* the node may have another manager by now */
 	if (late && s->config->quorum && !s->config->quorum(s->config->arg) &&
-		!strstr(text.text, "no quorum"))
+		!strstr(text.text, PROGRAM_NO_QUORUM))
 		err_wrap(&text, 0, "%s has no quorum", s->config->backend.name);
 	if (late && !s->resumed) {
 		session_fail(s, text.text);

@@ -6,6 +6,10 @@
 
 #include "base/text.h"
 
+/* Stands between a client and its member. This word is protocol and must not change, because release 0.8.0 passes a client on
+ * to a third member only as text. */
+#define ON " on "
+
 json *subject_new(const char *service, const char *client, bool may_change)
 {
 	json *subject = json_new_object();
@@ -29,7 +33,7 @@ int subject_client(const json *subject, const char *member, char ret[SUBJECT_CLI
 		return rc;
 	text_printable(client, strlen(client), shown);
 	/* a client that had come to that member from a third one is named with both */
-	snprintf(ret, SUBJECT_CLIENT_MAX, "%s %s %s", shown,
-		strstr(shown, " on ") ? "through" : "on", member);
+	snprintf(ret, SUBJECT_CLIENT_MAX, "%s%s%s", shown, strstr(shown, ON) ? " through " : ON,
+		member);
 	return 0;
 }
