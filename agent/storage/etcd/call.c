@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -172,14 +171,11 @@ static void call_finish(
 	etcd_done_fn *done = call->done;
 	void *arg = call->arg;
 
-	if (outcome == ETCD_OK || outcome == ETCD_COMPARE_FAILED) {
+	if (outcome == ETCD_OK || outcome == ETCD_COMPARE_FAILED)
 		result.error = ETCD_ERROR_NONE;
-	} else if (!call->said_by || strstr(call->error.text, call->said_by->url)) {
-		snprintf(text, sizeof(text), "%s: %s", call->kind->name, call->error.text);
-	} else {
-		snprintf(text, sizeof(text), "%s: %s: %s", call->said_by->url, call->kind->name,
-			call->error.text);
-	}
+	else
+		etcd_endpoint_text(
+			text, sizeof(text), call->said_by, call->kind->name, call->error.text);
 	log_debug("etcd", "%s at %s: %s after %" PRId64 " ms%s%s", call->kind->name,
 		*result.endpoint ? result.endpoint : "no endpoint", etcd_outcome_name(outcome),
 		call->sent_at ? (loop_now(call->etcd->loop) - call->sent_at) / USEC_PER_MSEC : 0,

@@ -17,6 +17,7 @@
 #include "etcd/client_private.h"
 #include "io/loop.h"
 
+#define NOTICE_MAX		2048
 #define DEFAULT_CONNECT_TIMEOUT USEC_PER_SEC
 /* How often endpoints that do not work are checked when no call does. */
 #define RECHECK_PERIOD (30 * USEC_PER_SEC)
@@ -34,7 +35,7 @@ static void PRINTF_LIKE(5, 6) client_notify(struct endpoint *endpoint, enum etcd
 	struct etcd *etcd = endpoint->etcd;
 	struct etcd_notice notice = {.kind = kind, .from = from, .to = to};
 	CLEANUP(freep) char *text = NULL;
-	CLEANUP(freep) char *whole = NULL;
+	char whole[NOTICE_MAX];
 	struct etcd_listener *listener;
 	va_list ap;
 
@@ -48,11 +49,19 @@ static void PRINTF_LIKE(5, 6) client_notify(struct endpoint *endpoint, enum etcd
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	/* texts of the transport contain the endpoint already */
-	whole = strstr(text, endpoint->url) ? TAKE(text) : xasprintf("%s: %s", endpoint->url, text);
+	etcd_endpoint_text(whole, sizeof(whole), endpoint, NULL, text);
 	notice.endpoint = endpoint->slot;
 	notice.text = whole;
 	etcd->notice(&notice, etcd->arg);
+}
+
+void etcd_endpoint_text(
+	char *ret, size_t size, const struct endpoint *at, const char *what, const char *why)
+{
+	const char *url = at && !strstr(why, at->url) ? at->url : "";
+
+	snprintf(ret, size, "%s%s%s%s%s", url, *url ? ": " : "", what ? what : "", what ? ": " : "",
+		why);
 }
 
 void etcd_error_set(struct etcd_error *error, enum etcd_error_kind kind, const char *fmt, ...)

@@ -135,6 +135,9 @@ void etcd_endpoint_worked(struct endpoint *endpoint, const struct etcd_header *h
 /* Checks an answer's header. False: the answer must be ignored, and *ret_error has the reason. */
 bool etcd_endpoint_judge(struct endpoint *endpoint, const struct etcd_header *header, int64_t known,
 	struct etcd_error *ret_error);
+/* Writes "URL: WHAT: WHY". `at` and `what` may be NULL. The URL is left out if `why` has it, as the texts of the transport do. */
+void etcd_endpoint_text(
+	char *ret, size_t size, const struct endpoint *at, const char *what, const char *why);
 void etcd_error_set(struct etcd_error *error, enum etcd_error_kind kind, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);
 

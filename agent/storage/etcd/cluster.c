@@ -7,7 +7,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -98,9 +97,7 @@ static void format_alarms(const struct etcd_alarms *alarms, char text[ALARMS_TEX
 
 static void cluster_finish(struct etcd_cluster_call *call, enum etcd_outcome outcome)
 {
-	const char *url = call->endpoint ? call->endpoint->url : "";
 	bool good = outcome == ETCD_OK;
-	bool named = !*url || strstr(call->error.text, url);
 	char alarms[ALARMS_TEXT];
 	char text[TEXT_MAX] = "";
 	struct etcd_cluster_result result = {
@@ -119,8 +116,8 @@ static void cluster_finish(struct etcd_cluster_call *call, enum etcd_outcome out
 		result.cluster_id = call->status.cluster_id;
 	format_alarms(&call->alarms, alarms);
 	if (!good)
-		snprintf(text, sizeof(text), "%s%s%s: %s", named ? "" : url, named ? "" : ": ",
-			call->kind->name, call->error.text);
+		etcd_endpoint_text(
+			text, sizeof(text), call->endpoint, call->kind->name, call->error.text);
 	cluster_stop(call);
 	call->done(&result, call->arg);
 	etcd_cluster_cancel(call);

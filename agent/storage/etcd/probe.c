@@ -44,11 +44,11 @@ static void probe_end(struct etcd_probe *p)
 
 static void probe_fail(struct etcd_probe *p, const char *why)
 {
+	char text[ERR_TEXT_MAX];
+
 	p->result.sample = (struct server_sample){.reply = SERVER_SILENT};
-	if (strstr(why, p->at->url))
-		err_set(&p->result.error, 0, "%s", why);
-	else
-		err_set(&p->result.error, 0, "%s: %s", p->at->url, why);
+	etcd_endpoint_text(text, sizeof(text), p->at, NULL, why);
+	err_set(&p->result.error, 0, "%s", text);
 	probe_end(p);
 }
 

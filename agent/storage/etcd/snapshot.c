@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -77,14 +76,12 @@ void etcd_snapshot_free(struct etcd_snapshot *snapshot)
 
 static void snapshot_end(struct etcd_snapshot *snapshot, int rc, const char *why)
 {
-	const char *url = snapshot->at ? snapshot->at->url : "";
 	char text[ERR_TEXT_MAX] = "";
 
 	if (snapshot->ended)
 		return;
 	if (rc < 0)
-		snprintf(text, sizeof(text), "%s%ssnapshot: %s", strstr(why, url) ? "" : url,
-			strstr(why, url) ? "" : ": ", why);
+		etcd_endpoint_text(text, sizeof(text), snapshot->at, "snapshot", why);
 	snapshot_stop(snapshot);
 	snapshot->ops.done(rc, text, snapshot->arg);
 }

@@ -119,15 +119,13 @@ static void watch_end(
 	struct etcd_watch *watch, enum etcd_watch_end why, const struct etcd_error *error)
 {
 	char text[TEXT_MAX];
-	bool named = watch->endpoint && !strstr(error->text, watch->endpoint->url);
 
 	if (watch->ended)
 		return;
 	if (watch->endpoint && !etcd_endpoint_listed(watch->endpoint) &&
 		(why == ETCD_WATCH_FAILED || why == ETCD_WATCH_SILENT))
 		why = ETCD_WATCH_MOVED;
-	snprintf(text, sizeof(text), "%s%swatch: %s", named ? watch->endpoint->url : "",
-		named ? ": " : "", error->text);
+	etcd_endpoint_text(text, sizeof(text), watch->endpoint, "watch", error->text);
 	watch_stop(watch);
 	if (watch->ready && why != ETCD_WATCH_MOVED && why != ETCD_WATCH_COMPACTED)
 		err_set(&watch->etcd->watch_error, 0, "%s", text);
