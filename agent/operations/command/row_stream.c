@@ -322,7 +322,7 @@ bool row_names_abbreviate(struct row_abbreviation *a, const char *const *names, 
 	return a->at == n;
 }
 
-char *row_names_text(const char *const *names, size_t n)
+char *row_names_text_of(const char *const *names, size_t n, size_t total)
 {
 	size_t some = MIN(n, STEP_NAMES), len;
 	char *text = noderange_fold(names, some);
@@ -332,9 +332,14 @@ char *row_names_text(const char *const *names, size_t n)
 		some /= 2;
 		text = noderange_fold(names, some);
 	}
-	if (some < n) {
+	if (some < total) {
 		text = xrealloc(text, len + sizeof(",..."), 1);
 		memcpy(text + len, ",...", sizeof(",..."));
 	}
 	return text;
+}
+
+char *row_names_text(const char *const *names, size_t n)
+{
+	return row_names_text_of(names, n, n);
 }

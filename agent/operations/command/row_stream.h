@@ -88,5 +88,7 @@ struct row_abbreviation {
 bool row_names_abbreviate(struct row_abbreviation *a, const char *const *names, size_t n);
 /* A short noderange for a sentence, with "..." at its end if not all names fit: "n[1:20],n30,..."; new. */
 char *row_names_text(const char *const *names, size_t n);
+/* The same if the names are only the first n of `total`. */
+char *row_names_text_of(const char *const *names, size_t n, size_t total);
 
 #endif

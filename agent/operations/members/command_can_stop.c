@@ -206,27 +206,21 @@ static void nodes_facts(
 	const struct node_scan *scan, enum planner_verdict verdict, struct stopping_nodes *ret)
 {
 	const struct planner *planner = node_scan_planner(scan);
-	char *text = NULL;
+	const char *const *names = NULL;
+	size_t n_names = 0;
 
 	for (uint32_t i = 0; i < node_scan_members(scan); i++) {
 		const struct planner_member *m = planner_member(planner, i);
 		size_t n = planner_count(planner, i, verdict);
-		const char *const *names;
 
 		if (!n || (m->active && m->outage != OUTAGE_FAILED))
 			continue;
-		if (!text) {
-			n = node_scan_nodes(scan, verdict, i, &names);
-			text = row_names_text(names, n);
-			free((void *)names);
-		} else if (!strstr(text, ",...")) {
-			CLEANUP(freep) char *first = text;
-
-			text = xasprintf("%s,...", first);
-		}
+		if (!n_names)
+			n = n_names = node_scan_nodes(scan, verdict, i, &names);
 		ret->n += n;
 	}
-	ret->names = text;
+	ret->names = n_names ? row_names_text_of(names, n_names, ret->n) : NULL;
+	free((void *)names);
 }
 
 static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
