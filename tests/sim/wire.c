@@ -408,6 +408,7 @@ static void answer(struct world *w, struct request *r)
 	first->answered = true;
 	r->reply.sent_at = w->mutation == MUTATION_SENT ? first->newest : r->sent;
 	a->outstanding[r->action.kind] = false;
+	a->raft_term = MAX(a->raft_term, r->reply.raft_term);
 	world_say(w, r->agent, "< %s %llu: outcome %d revision %lld ttl %lld", wire_describe(r),
 		(unsigned long long)r->reply.id, (int)r->reply.outcome,
 		(long long)r->reply.revision, (long long)r->reply.ttl);
@@ -425,7 +426,7 @@ void wire_reply(struct world *w, struct request *r)
 		a->saved_ttl = a->ttl;
 	}
 	if (w->faulty && !is_write(r) && reply->outcome == OUTCOME_OK && reply->raft_term > 2 &&
-		coord_raft_term(a->core) >= reply->raft_term && world_chance(w, 2)) {
+		a->raft_term >= reply->raft_term && world_chance(w, 2)) {
 		reply->raft_term--;
 		reply->ttl = 0;
 		reply->own = nothing;

@@ -247,6 +247,7 @@ void world_start(struct world *w, int agent)
 	memset(a->outstanding, 0, sizeof(a->outstanding));
 	world_say(w, agent, "starts, saved lease %016llx", (unsigned long long)a->saved_lease);
 	a->core = coord_new(&config, world_local(w, a));
+	a->raft_term = 0;
 	if (w->part)
 		w->part->start(w, agent);
 	world_schedule(w, w->now + world_random(w, 0, 50 * USEC_PER_MSEC), STEP_LIST, agent, NULL);

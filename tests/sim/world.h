@@ -55,6 +55,7 @@ struct agent {
 	enum net net;
 	int64_t ttl; /* as configured: at most SIM_TTL */
 	int64_t saved_lease, saved_ttl;
+	uint64_t raft_term; /* the highest one in the replies to this run */
 	usec_t promised; /* the latest coord_lease_end() of any run, which a guard may still have */
 	usec_t unpromised_until; /* an operator has removed its registration */
 	bool stopping, rejoin;

@@ -465,11 +465,6 @@ bool coord_has_old_leases(const struct coord *c, usec_t now)
 	return !c->back.at || now < c->back.until;
 }
 
-uint64_t coord_raft_term(const struct coord *c)
-{
-	return c->raft_term;
-}
-
 const struct sm_machine *coord_machine(unsigned i)
 {
 	return i < MACHINES ? machines[i] : NULL;

@@ -142,8 +142,6 @@ usec_t coord_last_read(const struct coord *c);
  * failure. This holds for a little more than a TTL after this member's start, and after the end of a long loss of
  * quorum, if the raft term has changed meanwhile. The roster is told: see roster_awaited_since(). */
 bool coord_has_old_leases(const struct coord *c, usec_t now);
-/* The highest raft_term seen. */
-uint64_t coord_raft_term(const struct coord *c);
 
 /* The state machines by index, for `show -v` and for the generated documents; NULL and false beyond
  * the last. */

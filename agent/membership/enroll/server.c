@@ -512,11 +512,6 @@ void enroll_server_free(struct enroll_server *server)
 	free(server);
 }
 
-int enroll_server_port(const struct enroll_server *server)
-{
-	return net_listener_port(server->listener);
-}
-
 void enroll_server_stats(const struct enroll_server *server, struct enroll_server_stats *ret)
 {
 	const struct enroll_conn *c;

@@ -71,8 +71,8 @@ struct enroll_server_ops {
 };
 
 struct enroll_server_options {
-	const char *address;	 /* to listen on; NULL: all */
-	int port;		 /* 0: any, see enroll_server_port() */
+	const char *address; /* to listen on; NULL: all */
+	int port;
 	const char *certificate; /* PEM; used with joiners that have no valid token */
 	const char *key;	 /* PEM */
 	const char *version;	 /* of this agent */
@@ -97,7 +97,6 @@ int enroll_server_new(struct enroll_server **ret, struct loop *loop,
 	struct invitations *invitations, const struct enroll_server_options *options,
 	const struct enroll_server_ops *ops, void *arg, struct err *err) MUST_CHECK;
 void enroll_server_free(struct enroll_server *server);
-int enroll_server_port(const struct enroll_server *server);
 /* Uses a renewed certificate for new connections; existing ones keep the old one. */
 int enroll_server_set_certificate(struct enroll_server *server, const char *certificate,
 	const char *key, struct err *err) MUST_CHECK;

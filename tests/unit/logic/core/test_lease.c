@@ -476,7 +476,6 @@ START_TEST(an_answer_from_the_past_does_not_lose_the_lease)
 		.ttl = TTL,
 		.raft_term = 8};
 	rig_reply(&r, &reply);
-	ck_assert_uint_eq(coord_raft_term(r.core), 8);
 	rig_pass(&r, MS(2300));
 	action = rig_take(&r, ACTION_KEEPALIVE);
 	reply = (struct reply){

@@ -12,6 +12,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
+#include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 #include "trust/privkey.h"
 
@@ -112,6 +113,7 @@ void world_start_server(void)
 	};
 	const struct enroll_server_options options = {
 		.address = world.address,
+		.port = test_free_port(),
 		.certificate = world.certificate,
 		.key = world.key,
 		.version = "0.1.0",
@@ -123,8 +125,8 @@ void world_start_server(void)
 	must(enroll_server_new(&world.server, world.loop, world.invitations, &options, &server_ops,
 		     NULL, &err),
 		&err);
-	snprintf(world.server_text, sizeof(world.server_text), "%s:%d", world.address,
-		enroll_server_port(world.server));
+	world.port = options.port;
+	snprintf(world.server_text, sizeof(world.server_text), "%s:%d", world.address, world.port);
 }
 
 static pthread_mutex_t disk = PTHREAD_MUTEX_INITIALIZER;

@@ -26,7 +26,8 @@ struct world {
 	struct enroll_server *server;
 	const char *address;					   /* to listen on */
 	void (*other)(int fd, enum sort_client client, void *arg); /* for the next server */
-	char server_text[80];					   /* "127.0.0.1:PORT" */
+	int port;
+	char server_text[80]; /* "127.0.0.1:PORT" */
 	struct bundle *bundle;
 	char *bundle_text;
 	struct ca *ca;

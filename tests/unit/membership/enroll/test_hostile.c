@@ -48,7 +48,7 @@ static int connect_to_server(void)
 	struct sockaddr_in sin = {.sin_family = AF_INET};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	sin.sin_port = htons((uint16_t)enroll_server_port(world.server));
+	sin.sin_port = htons((uint16_t)world.port);
 	ck_assert_int_eq(inet_pton(AF_INET, world.address, &sin.sin_addr), 1);
 	ck_assert_int_ge(fd, 0);
 	ck_assert_int_eq(connect(fd, (struct sockaddr *)&sin, sizeof(sin)), 0);

@@ -117,7 +117,7 @@ static bool is_readable(int fd, int msec)
 /* Both ends of a TCP connection that no server reads. */
 static int connect_pair(int *ret_accepted)
 {
-	int fd = connect_to("127.13.0.1", enroll_server_port(world.server));
+	int fd = connect_to("127.13.0.1", world.port);
 
 	world_run_until(is_handed, NULL);
 	*ret_accepted = handed;
@@ -189,7 +189,7 @@ END_TEST
 
 START_TEST(a_tool_is_handed_over_with_all_its_bytes)
 {
-	int fd = connect_to("127.0.0.1", enroll_server_port(world.server));
+	int fd = connect_to("127.0.0.1", world.port);
 	unsigned char got[HELLO_MAX];
 	unsigned one = 1, none = 0;
 
