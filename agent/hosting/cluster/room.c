@@ -41,7 +41,7 @@ static void room_on_state(
 	query->expires = loop_now(query->loop) + ANSWER_VALID;
 	if (rc == 0 && state->room_known)
 		query->bytes = state->room;
-	else if (rc == 0 && state->disk_busy)
+	else if (rc == 0 && !state->from_disk)
 		query->bytes = ETCD_ROOM_PENDING;
 	else
 		query->bytes = ETCD_ROOM_UNKNOWN;

@@ -47,9 +47,8 @@ struct peers_state {
 	int64_t cache; /* revision of the last change of nodes, groups or users in its cache; 0: none */
 
 	/* From the disk, see peers/sources.h. */
-	bool from_disk;		   /* false: `disk_busy`; `revision` may be outdated */
-	bool disk_busy;		   /* the disk was not read in time */
-	int64_t revision;	   /* of its database; 0: it has none, or an empty one */
+	bool from_disk;	  /* false: it was not read in time, so `revision` may be outdated */
+	int64_t revision; /* of its database; 0: it has none, or an empty one */
 	char file[PEERS_FILE_MAX]; /* its newest snapshot or archived database; "": none */
 	int64_t file_revision;
 	bool file_is_present; /* the file is known to be from the present etcd cluster */

@@ -274,9 +274,8 @@ static void peers_send_state(struct peers_served *served, const struct peers_sta
 static void peers_on_disk_busy(void *arg)
 {
 	struct peers_served *served = arg;
-	struct peers_state state = peers_state_in_memory(served->peers);
+	const struct peers_state state = peers_state_in_memory(served->peers);
 
-	state.disk_busy = true;
 	peers_send_state(served, &state);
 }
 

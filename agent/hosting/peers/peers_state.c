@@ -21,8 +21,6 @@ char *peers_state_encode(const struct peers_state *state)
 	json_set_i64(value, "revision", state->revision);
 	json_set_number(value, "epoch", state->epoch);
 	json_set_i64(value, "quorumAge", state->quorum_age);
-	if (state->disk_busy)
-		json_set_bool(value, "diskBusy", true);
 	if (state->from_disk) {
 		json *disk = json_set(value, "disk", json_new_object());
 
@@ -32,6 +30,9 @@ char *peers_state_encode(const struct peers_state *state)
 		json_set_bool(disk, "fileIsPresent", state->file_is_present);
 		if (state->room_known)
 			json_set_i64(disk, "room", state->room);
+	} else {
+		/* Release 0.8.0 needs this. */
+		json_set_bool(value, "diskBusy", true);
 	}
 	return fields_print(value, PEERS_STATE_MAX);
 }
@@ -98,8 +99,6 @@ int peers_state_decode(struct peers_state *ret, const char *text, size_t len, st
 		rc = json_bool(value, "learner", &ret->learner, err);
 	if (rc == 0)
 		rc = json_bool_or(value, "moved", false, &ret->moved, err);
-	if (rc == 0)
-		rc = json_bool_or(value, "diskBusy", false, &ret->disk_busy, err);
 	if (rc == 0)
 		rc = read_numbers(ret, value, err);
 	if (rc == 0 && json_at(value, "disk"))

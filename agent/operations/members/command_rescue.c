@@ -200,10 +200,10 @@ static void rescue_add_member(
 		row, "data", present && (state->from_disk ? state->revision > 0 : state->data));
 	json_set_i64(row, "revision", state->revision);
 	json_set_bool(row, "verified", state->from_disk);
-	if (state->disk_busy)
-		json_set_bool(row, "disk_busy", true);
 	if (state->from_disk)
 		json_set_i64(row, "cache", state->cache);
+	else
+		json_set_bool(row, "disk_busy", true);
 	if (present && state->file_revision) {
 		json_set_str(row, "file", state->file);
 		json_set_i64(row, "file_revision", state->file_revision);

@@ -285,7 +285,7 @@ START_TEST(a_member_with_a_busy_disk_answers_in_time)
 	peers_ask_state(nodes[MGT1].peers, "mgt2", on_state, NULL);
 	run_until(has_answered);
 	close(ends[1]);
-	ck_assert(ending.state.data && ending.state.disk_busy && !ending.state.from_disk);
+	ck_assert(ending.state.data && !ending.state.from_disk);
 	ends_with(0, "");
 }
 END_TEST

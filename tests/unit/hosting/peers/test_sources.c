@@ -230,6 +230,9 @@ START_TEST(the_state_of_the_former_release_is_not_from_the_disk)
 	ck_assert_str_eq(state.file, DAILY);
 	ck_assert_int_eq(peers_state_decode(&state, old, strlen(old), NULL), 0);
 	ck_assert(!state.from_disk && state.revision == 30);
+	free(text);
+	text = peers_state_encode(&state);
+	ck_assert_ptr_nonnull(strstr(text, "\"diskBusy\":true"));
 }
 END_TEST
 

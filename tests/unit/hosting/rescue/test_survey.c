@@ -71,7 +71,7 @@ static struct {
 	{{VOTER("a", .revision = 9, .epoch = 1), VOTER("b", .revision = 99, FILE_AT(98, true))},
 		"a", NULL, NULL},
 	/* it does not know its revision yet */
-	{{VOTER("a", .revision = 9), BUSY("b", DATA, .disk_busy = true)}, "a", NULL, "b"},
+	{{VOTER("a", .revision = 9), BUSY("b", DATA)}, "a", NULL, "b"},
 };
 
 START_TEST(only_what_is_on_disk_counts_as_newer)
