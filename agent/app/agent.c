@@ -275,6 +275,11 @@ static void agent_start_remote(struct agent *agent)
 	peering_start(agent->peering);
 }
 
+static bool agent_has_standalone(const struct conf *conf)
+{
+	return setup_confluent_installed() && !setup_exists(conf);
+}
+
 /* Creates the listener for member.port. */
 static int agent_open_port(struct agent *agent, struct err *err)
 {
@@ -285,20 +290,15 @@ static int agent_open_port(struct agent *agent, struct err *err)
 		.etcd = agent->own_etcd,
 		.channel = agent->parts.channel,
 		.shared = hardware_is_followed(agent->parts.hardware),
+		.has_standalone = agent_has_standalone,
 		.confluent = wing_take_confluent,
 		.node = wing_take_node,
 		.arg = agent->wing,
 	};
-	/* A server that is alone leaves the port to a standalone confluent. Otherwise it listens, too: if it was put back from an
-	 * image, only a call from its members tells it so. */
-	const bool yields = agent->rt.identity->bundle->alone && !config.shared &&
-			    setup_confluent_installed() && !setup_exists(agent->rt.conf);
-	struct err why = {""};
 	int rc = join_listener_new(&agent->parts.join_listener, &config, err);
 
-	/* without a listener the member works, but no server can join through it */
-	if (rc == 0 && !yields && join_listener_open(agent->parts.join_listener, &why) < 0)
-		log_warning("enroll", "%s", why.text);
+	if (rc == 0)
+		join_listener_start(agent->parts.join_listener);
 	return rc;
 }
 
@@ -401,8 +401,7 @@ static void agent_end_alone(struct agent *agent)
 	if (rc < 0)
 		writes = writes_failed(rc, err.text);
 	agent->bundle_write = worker_write(agent->rt.worker, writes, agent_on_bundle_saved, agent);
-	if (join_listener_open(agent->parts.join_listener, &err) < 0)
-		log_warning("enroll", "%s", err.text);
+	join_listener_start(agent->parts.join_listener);
 }
 
 /* A bundle from an image may say `alone` although servers have joined since. If etcd's data are newer than the image, they list

@@ -619,6 +619,19 @@ int join_listener_open(struct join_listener *listener, struct err *err)
 		err, rc, "this server cannot accept joins or connections from other members");
 }
 
+void join_listener_start(struct join_listener *listener)
+{
+	const struct join_listener_config *config = &listener->config;
+	struct err err = {""};
+
+	if (config->rt->identity->bundle->alone && !config->shared &&
+		config->has_standalone(config->rt->conf))
+		return;
+	/* without a listener the member works, but no server can join through it */
+	if (join_listener_open(listener, &err) < 0)
+		log_warning("enroll", "%s", err.text);
+}
+
 struct invitations *join_listener_invitations(struct join_listener *listener)
 {
 	return listener->invitations;
@@ -637,12 +650,9 @@ void join_listener_certificate_changed(struct join_listener *listener)
 	struct err err = {""};
 	int rc;
 
-	if (!listener->server && id->bundle->alone && !listener->config.shared)
-		return;
 	if (!listener->server) {
 		/* perhaps the missing certificate was the reason */
-		if (join_listener_open(listener, &err) < 0)
-			log_warning("enroll", "%s", err.text);
+		join_listener_start(listener);
 		return;
 	}
 	rc = privkey_pem(id->key, &key, &err);

@@ -11,6 +11,7 @@
 #include "enroll/server.h"
 
 struct channel;
+struct conf;
 struct invitations;
 struct history;
 struct join_listener;
@@ -29,19 +30,23 @@ struct join_listener_config {
 	 * (enroll/sort.h). The callbacks take over a descriptor from which nothing was read, and with it the limits on
 	 * time and number; if one is NULL, the connection is closed. */
 	bool shared;
+	/* True: this server has a confluent that runs without the agent, and needs the port. */
+	bool (*has_standalone)(const struct conf *conf);
 	/* remote: one of confluent's tools; else whoever has connected to 127.13.0.0/16. */
 	void (*confluent)(int fd, bool remote, void *arg);
 	void (*node)(int fd, void *arg);
 	void *arg;
 };
 
-/* Loads the invitation store; fails if it can't be read. Does not listen yet: call join_listener_open(). Copies
+/* Loads the invitation store; fails if it can't be read. Does not listen yet: call join_listener_start(). Copies
  * config. */
 int join_listener_new(struct join_listener **ret, const struct join_listener_config *config,
 	struct err *err) MUST_CHECK;
 void join_listener_free(struct join_listener *listener);
-/* Listens on member.port, if it does not yet. A server that is alone (bundle.alone) may put that off
- * until its first invitation. After an error it is tried again now and then. */
+/* Listens, and logs a failure. A server that is alone (bundle.alone) leaves the port to a standalone confluent until its first
+ * invitation. Without such a confluent it listens, too: if it was put back from an image, only a call from its members tells it so. */
+void join_listener_start(struct join_listener *listener);
+/* Listens on member.port, if it does not yet. After an error it is tried again now and then. */
 int join_listener_open(struct join_listener *listener, struct err *err) MUST_CHECK;
 struct invitations *join_listener_invitations(struct join_listener *listener);
 /* hold true: call it before the file of the invitation store is moved away; nothing is written to it then. false: the
