@@ -9,6 +9,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "conf/conf.h"
+#include "hardware/setup.h"
 #include "identity/relocate.h"
 #include "io/clock.h"
 #include "member/state.h"
@@ -32,8 +33,10 @@ int folder_settle(struct conf *conf, struct err *err)
 	struct err warning = {""};
 	int rc;
 
-	if (!conf_folder_may_move(conf) || (text_eq(conf->paths.config_dir, CONF_SHARED_FOLDER) &&
-						   !relocate_wanted(CONF_SHARED_FOLDER)))
+	if (!conf_folder_may_move(conf))
+		return 0;
+	if (text_eq(conf->paths.config_dir, CONF_SHARED_FOLDER) && !setup_confluent_installed() &&
+		!relocate_wanted(CONF_SHARED_FOLDER))
 		return 0;
 	rc = folder_relocate(&warning, err);
 	if (*warning.text)

@@ -198,8 +198,7 @@ size_t host_address_endpoints(const struct host_address *a, const struct conf *c
 		host_address_add_url(ret, &n, own);
 	for (const struct etcd_record_member *m = members->at; m < members->at + members->n; m++) {
 		if (m != entry && !m->learner &&
-			(!text_starts(m->peer, "https://127.") ||
-				conf_host_is_loopback(a->serving)))
+			(!conf_url_is_loopback(m->peer) || conf_host_is_loopback(a->serving)))
 			endpoint_add_voter(ret, &n, m);
 	}
 	/* the only voter is where it answers, also before the leader has corrected the list */

@@ -627,7 +627,7 @@ static const char *builtin_etcd_address(const struct builtin_etcd *e)
 
 	if (*e->env->cluster)
 		return cluster_address(*e->env->cluster);
-	return bundle->endpoint_count == 1 && text_starts(bundle->endpoints[0], "https://127.")
+	return bundle->endpoint_count == 1 && conf_url_is_loopback(bundle->endpoints[0])
 		       ? local_etcd_private_address(env->rt->conf)
 		       : env->rt->address;
 }

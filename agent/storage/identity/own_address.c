@@ -154,7 +154,7 @@ static void list_addresses(
 	size_t n = bundle ? bundle->endpoint_count : 0;
 
 	/* The route to a private etcd leads to no other server. */
-	if (n && bundle->own_etcd && text_starts(bundle->endpoints[0], "https://127."))
+	if (n && bundle->own_etcd && conf_url_is_loopback(bundle->endpoints[0]))
 		n = 0;
 	address_survey_list(
 		kernel, ret, NULL, n ? (const char *const *)bundle->endpoints : NULL, n);

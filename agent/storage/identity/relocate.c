@@ -287,8 +287,8 @@ static bool relocate_is_first(const char *to)
 
 bool relocate_wanted(const char *from)
 {
-	static const char *const signs[] = {"/opt/confluent/bin/confluent",
-		"/etc/systemd/system/confluent.service", "/lib/systemd/system/confluent.service",
+	static const char *const signs[] = {"/etc/systemd/system/confluent.service",
+		"/lib/systemd/system/confluent.service",
 		"/usr/lib/systemd/system/confluent.service"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {

@@ -21,7 +21,7 @@
 
 #include "base/err.h"
 
-/* True: confluent is installed on this server, or was enabled by release 0.2.0. */
+/* True: confluent has a service on this server, or was enabled by release 0.2.0. */
 bool relocate_wanted(const char *from);
 /* True: the new folder is in use, and confluent's has nothing of a membership any more. */
 bool relocate_done(const char *from, const char *to);
