@@ -81,9 +81,8 @@ static void trial_on_answer(const struct etcd_result *result, void *arg)
 
 	t->call = NULL;
 	t->has_collective = result->reply->n_ops == 1 && result->reply->ops[0].n_kvs;
-	err_set(&t->error, 0, "%s", result->text);
 	/* The reader has not asked for a transaction, and the finding names etcd already. */
-	remove_word(t->error.text, "txn: ");
+	err_set(&t->error, 0, "%s", result->cause);
 	remove_word(t->error.text, "etcdserver: ");
 	loop_defer_schedule(t->access->end);
 }

@@ -159,11 +159,12 @@ static void call_finish(
 	struct etcd_call *call, enum etcd_outcome outcome, const struct etcd_reply *reply)
 {
 	static const struct etcd_reply nothing;
-	char text[TEXT_MAX] = "";
+	char text[TEXT_MAX] = "", cause[TEXT_MAX] = "";
 	struct etcd_result result = {
 		.outcome = outcome,
 		.error = call->error.kind,
 		.text = text,
+		.cause = cause,
 		.reply = reply ? reply : &nothing,
 		.endpoint = call->said_by ? call->said_by->url : "",
 		.sent_at = call->sent_at,
@@ -171,11 +172,13 @@ static void call_finish(
 	etcd_done_fn *done = call->done;
 	void *arg = call->arg;
 
-	if (outcome == ETCD_OK || outcome == ETCD_COMPARE_FAILED)
+	if (outcome == ETCD_OK || outcome == ETCD_COMPARE_FAILED) {
 		result.error = ETCD_ERROR_NONE;
-	else
+	} else {
 		etcd_endpoint_text(
 			text, sizeof(text), call->said_by, call->kind->name, call->error.text);
+		etcd_endpoint_text(cause, sizeof(cause), call->said_by, NULL, call->error.text);
+	}
 	log_debug("etcd", "%s at %s: %s after %" PRId64 " ms%s%s", call->kind->name,
 		*result.endpoint ? result.endpoint : "no endpoint", etcd_outcome_name(outcome),
 		call->sent_at ? (loop_now(call->etcd->loop) - call->sent_at) / USEC_PER_MSEC : 0,

@@ -117,6 +117,7 @@ struct etcd_result {
 	enum etcd_outcome outcome;
 	enum etcd_error_kind error; /* NONE for OK and COMPARE_FAILED */
 	const char *text;	    /* "" for OK; else "https://e1:2379: txn: …" */
+	const char *cause;	    /* the same without the request's name */
 	/* Never NULL; zeroed but for OK, COMPARE_FAILED and NOT_FOUND. Lives until the callback
 	 * returns. */
 	const struct etcd_reply *reply;
