@@ -102,17 +102,13 @@ static int restore_print(const struct restore_upload *upload, const json *answer
 static int restore_send_dump(struct restore_upload *upload, json **ret_answer)
 {
 	struct call *call = upload->call;
-	const json *it;
 
 	upload->may_refuse = true;
 	if (restore_upload(upload, ret_answer) != CLI_OK)
 		return CLI_FAILED;
 	if (!json_at(*ret_answer, "problems"))
 		return CLI_OK;
-	json_foreach (it, json_at(*ret_answer, "problems")) {
-		if (json_text(it))
-			restore_config_print_problem(upload->files, call->err, json_text(it));
-	}
+	restore_config_print_problems(upload->files, call->err, *ret_answer);
 	if (answer_count(*ret_answer, "more") > 0)
 		fprintf(call->err, "and %lld more\n", (long long)answer_count(*ret_answer, "more"));
 	return command_failed(call, answer_text(*ret_answer, "error"));

@@ -132,56 +132,32 @@ int restore_config_check_complete(const struct restore_files *f, struct err *err
 	return 0;
 }
 
-/* Returns the attribute that the problem names first, or else the object. */
-static const json *config_find_attribute(const json *object, const char *problem)
+/* Returns the attribute of that place, or else its object; NULL: the file has neither. */
+static const json *config_find(const struct restore_files *f, const json *place)
 {
-	const json *found = object, *it;
-	const char *first = NULL;
-
-	json_foreach (it, object) {
-		const char *at =
-			strstr(problem, text_eq(json_name(it), "groups") ? "group" : json_name(it));
-
-		if (!at)
-			continue;
-		if (!first || at < first ||
-			(at == first && strlen(json_name(it)) > strlen(json_name(found)))) {
-			first = at;
-			found = it;
-		}
-	}
-	return found;
-}
-
-/* A problem begins with kind and name of its object, or with the quoted name if that is invalid. */
-static const json *config_find_subject(const struct restore_files *f, const char *problem)
-{
-	const json *it;
-
 	for (size_t i = 0; sections[i]; i++) {
-		CLEANUP(freep) char *kind = xasprintf("%s ", kinds[i]);
-		const char *name = text_after(problem, *problem == '"' ? "\"" : kind);
+		const json *object =
+			json_get(json_get(f->main, sections[i]), answer_text(place, "name"));
+		const json *attribute = json_get(object, answer_text(place, "attribute"));
 
-		json_foreach (it, name ? json_get(f->main, sections[i]) : NULL) {
-			char shown[TEXT_PRINTABLE_MAX];
-			const char *rest = text_after(
-				name, text_printable(json_name(it), strlen(json_name(it)), shown));
-
-			if (rest && *rest == '"')
-				return it;
-			if (rest && text_starts(rest, ": "))
-				return config_find_attribute(it, rest);
-		}
+		if (text_eq(kinds[i], answer_text(place, "kind")))
+			return attribute ? attribute : object;
 	}
 	return NULL;
 }
 
-void restore_config_print_problem(const struct restore_files *f, FILE *out, const char *problem)
+void restore_config_print_problems(const struct restore_files *f, FILE *out, const json *answer)
 {
-	const json *subject = f->config ? config_find_subject(f, problem) : NULL;
+	const json *place = json_first(json_at(answer, "places")), *it;
 
-	if (subject)
-		output_line(out, DUMP_CONFIG ", line %zu: %s", config_line(f, subject), problem);
-	else
-		output_line(out, "%s", problem);
+	json_foreach (it, json_at(answer, "problems")) {
+		const json *subject = f->config ? config_find(f, place) : NULL;
+
+		if (subject && json_text(it))
+			output_line(out, DUMP_CONFIG ", line %zu: %s", config_line(f, subject),
+				json_text(it));
+		else if (json_text(it))
+			output_line(out, "%s", json_text(it));
+		place = place ? json_next(place) : NULL;
+	}
 }

@@ -16,7 +16,7 @@ int restore_config_check(struct restore_files *f, struct err *err) MUST_CHECK;
 /* -EINVAL: a section is missing, so --replace would delete all that belongs there. A file that is not strict
  * may lack those of users and user groups, which then stay as they are. */
 int restore_config_check_complete(const struct restore_files *f, struct err *err) MUST_CHECK;
-/* Prints a problem of any backup, such as "node n1: …". One in a dump of the configuration gets its line. */
-void restore_config_print_problem(const struct restore_files *f, FILE *out, const char *problem);
+/* Prints the problems of the answer. One in a dump of the configuration gets its line. */
+void restore_config_print_problems(const struct restore_files *f, FILE *out, const json *answer);
 
 #endif

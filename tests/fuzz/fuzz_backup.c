@@ -64,7 +64,7 @@ static void read_part(struct restore_reader *reader, const json *part, bool node
 	free(sorted);
 }
 
-static void on_problem(const char *text, void *arg)
+static void on_problem(const char *text, struct backup_place place UNUSED, void *arg)
 {
 	(void)arg;
 	require(*text != '\0');

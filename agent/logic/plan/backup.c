@@ -44,16 +44,22 @@ struct backup_number {
 	size_t node;
 };
 
+struct problem {
+	char *text;
+	const char *kind;
+	char *name, *attribute;
+};
+
 struct backup {
 	enum backup_mode mode;
 	struct backup_options options;
 	struct backup_objects groups, nodes;
 	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
 	bool of_node, verbatim, has_deployments;
-	size_t list_len; /* of the present node's groups, with commas */
-	char *about;	 /* "node n1", for problems */
+	size_t list_len;	/* of the present node's groups, with commas */
+	char *name, *attribute; /* that are being read, for problems; NULL: none */
 	uint64_t bytes;
-	char *problems[BACKUP_PROBLEMS_MAX];
+	struct problem problems[BACKUP_PROBLEMS_MAX];
 	size_t n_problems;
 	struct plan_names notes;
 	/* checking */
@@ -136,8 +142,11 @@ void backup_free(struct backup *backup)
 		return;
 	backup_objects_done(&backup->groups);
 	backup_objects_done(&backup->nodes);
-	for (size_t i = 0; i < MIN(backup->n_problems, (size_t)BACKUP_PROBLEMS_MAX); i++)
-		free(backup->problems[i]);
+	for (size_t i = 0; i < MIN(backup->n_problems, (size_t)BACKUP_PROBLEMS_MAX); i++) {
+		free(backup->problems[i].text);
+		free(backup->problems[i].name);
+		free(backup->problems[i].attribute);
+	}
 	plan_names_done(&backup->gone_nodes);
 	plan_names_done(&backup->gone_groups);
 	plan_names_done(&backup->differences);
@@ -146,19 +155,53 @@ void backup_free(struct backup *backup)
 	noderange_progress_free(backup->progress);
 	free(backup->only);
 	free(backup->numbers);
-	free(backup->about);
+	free(backup->name);
+	free(backup->attribute);
 	free(backup);
 }
 
 /* ---- problems ---- */
 
-void backup_add_problem(struct backup *backup, char *text)
+static struct backup_place backup_here(const struct backup *backup)
+{
+	return (struct backup_place){
+		backup->of_node ? "node" : "group", backup->name, backup->attribute};
+}
+
+void backup_at_attribute(struct backup *backup, const char *attribute)
+{
+	free(backup->attribute);
+	backup->attribute = xstrdup_null(attribute);
+}
+
+/* Takes the text. */
+static void backup_store_problem(struct backup *backup, struct backup_place place, char *text)
 {
 	if (backup->n_problems < BACKUP_PROBLEMS_MAX)
-		backup->problems[backup->n_problems] = text;
+		backup->problems[backup->n_problems] = (struct problem){
+			text, place.kind, xstrdup_null(place.name), xstrdup_null(place.attribute)};
 	else
 		free(text);
 	backup->n_problems++;
+}
+
+void backup_add_problem(struct backup *backup, char *text)
+{
+	backup_store_problem(backup, (struct backup_place){NULL}, text);
+}
+
+void backup_problem_at(struct backup *backup, struct backup_place place, const char *fmt, ...)
+{
+	CLEANUP(freep) char *text = NULL;
+	char shown[TEXT_PRINTABLE_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = xvasprintf(fmt, ap);
+	va_end(ap);
+	backup_store_problem(backup, place,
+		xasprintf("%s %s: %s", place.kind,
+			text_printable(place.name, strlen(place.name), shown), text));
 }
 
 void backup_problem(struct backup *backup, const char *fmt, ...)
@@ -169,8 +212,10 @@ void backup_problem(struct backup *backup, const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	backup_add_problem(
-		backup, backup->about ? xasprintf("%s: %s", backup->about, text) : TAKE(text));
+	if (backup->name)
+		backup_problem_at(backup, backup_here(backup), "%s", text);
+	else
+		backup_add_problem(backup, TAKE(text));
 }
 
 void backup_note(struct backup *backup, const char *fmt, ...)
@@ -201,11 +246,13 @@ size_t backup_problem_count(const struct backup *backup)
 	return backup->n_problems;
 }
 
-void backup_each_problem(
-	const struct backup *backup, void (*fn)(const char *text, void *arg), void *arg)
+void backup_each_problem(const struct backup *backup, backup_problem_fn *fn, void *arg)
 {
-	for (size_t i = 0; i < MIN(backup->n_problems, (size_t)BACKUP_PROBLEMS_MAX); i++)
-		fn(backup->problems[i], arg);
+	for (size_t i = 0; i < MIN(backup->n_problems, (size_t)BACKUP_PROBLEMS_MAX); i++) {
+		const struct problem *p = &backup->problems[i];
+
+		fn(p->text, (struct backup_place){p->kind, p->name, p->attribute}, arg);
+	}
 }
 
 /* ---- objects ---- */
@@ -250,13 +297,17 @@ static void backup_end_object(struct backup *backup)
 		qsort(object->values, object->n, sizeof(*object->values), backup_compare_values);
 	backup_drop_respelled(object);
 	for (size_t i = 1; i < object->n; i++) {
-		if (text_eq(object->values[i - 1].name, object->values[i].name))
-			backup_problem(backup, "%s appears twice", object->values[i].name);
+		if (!text_eq(object->values[i - 1].name, object->values[i].name))
+			continue;
+		backup_at_attribute(backup, object->values[i].name);
+		backup_problem(backup, "%s appears twice", backup->attribute);
 	}
-	if (object->dynamic && object->n > 1)
+	if (object->dynamic && object->n > 1) {
+		backup_at_attribute(backup, "noderange");
 		backup_problem(backup,
 			"a group with a noderange cannot have other attributes (found %s)",
 			object->values[text_eq(object->values[0].name, "noderange")].name);
+	}
 }
 
 /* Adds to the size of the backup. False: it is too large. */
@@ -278,16 +329,15 @@ static bool backup_begin(
 	struct backup *backup, struct backup_objects *objects, const char *kind, const char *name)
 {
 	const char *last = objects->n ? objects->at[objects->n - 1].name : "";
-	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 
 	backup_end_object(backup);
-	free(backup->about);
-	backup->about = xasprintf("%s %s", kind, text_printable(name, strlen(name), shown));
+	backup_at_attribute(backup, NULL);
+	free(backup->name);
+	backup->name = xstrdup(name);
 	backup->of_node = objects == &backup->nodes;
 	if (name_object_check(name, kind, &err) < 0) {
-		free(TAKE(backup->about));
-		backup_problem(backup, "%s", err.text);
+		backup_store_problem(backup, backup_here(backup), xstrdup(err.text));
 		return false;
 	}
 	if (strcmp(name, last) <= 0) {
@@ -397,8 +447,8 @@ static void backup_take_index(struct backup *backup, const char *text)
 	if (num_i64_range(text, 1, INDEX_MAX, &backup->present->index) == 0)
 		return;
 	if (backup->verbatim)
-		backup_note(
-			backup, "%s: invalid %s; assigning a new one", backup->about, BACKUP_INDEX);
+		backup_note(backup, "node %s: invalid %s; assigning a new one", backup->name,
+			BACKUP_INDEX);
 	else
 		backup_problem(backup, "%s is not a number from 1 to %lld", BACKUP_INDEX,
 			(long long)INDEX_MAX);
@@ -424,7 +474,8 @@ static bool backup_keep_verbatim(struct backup *backup, const struct attribute *
 	if (!backup->verbatim || attribute_hidden(attribute) ||
 		plan_raw_text(name, &value, &raw) < 0)
 		return false;
-	backup_note(backup, "%s: %s is invalid; restoring it unchanged", backup->about, name);
+	backup_note(backup, "%s %s: %s is invalid; restoring it unchanged",
+		backup_here(backup).kind, backup->name, name);
 	backup_keep(backup, attribute, name, buf_cstr(&raw), raw.len, PLAN_CLEAR_TEXT);
 	return true;
 }
@@ -1262,10 +1313,10 @@ static void backup_check_members(struct backup *backup, const struct db *db,
 
 		if (backup_find(&backup->nodes, name))
 			continue;
-		backup_problem(backup,
-			"group %s: the backup gives it a noderange, but it currently has nodes "
+		backup_problem_at(backup, (struct backup_place){"group", object->name, "noderange"},
+			"the backup gives it a noderange, but it currently has nodes "
 			"that are not in the backup, such as %s",
-			object->name, name);
+			name);
 		return;
 	}
 }
@@ -1287,7 +1338,8 @@ static void backup_check_group(struct backup *backup, const struct db *db, size_
 	}
 	backup_keep_manager(backup, object);
 	if (plan_group_check(db, group, &err) < 0)
-		backup_problem(backup, "group %s: %s", object->name, err.text);
+		backup_problem_at(
+			backup, (struct backup_place){"group", object->name}, "%s", err.text);
 	else if (object->dynamic)
 		backup_check_members(backup, db, object, group);
 }
@@ -1347,6 +1399,7 @@ static void backup_repair_groups(
 static void backup_check_node(struct backup *backup, const struct db *db, size_t i)
 {
 	struct backup_object *object = &backup->nodes.at[i];
+	const struct backup_place groups = {"node", object->name, "groups"};
 	const char *twice;
 
 	if (backup->verbatim)
@@ -1359,11 +1412,11 @@ static void backup_check_node(struct backup *backup, const struct db *db, size_t
 		struct err err = {""};
 
 		if (backup_check_join(backup, db, object->groups.at[j], &err) < 0)
-			backup_problem(backup, "node %s: %s", object->name, err.text);
+			backup_problem_at(backup, groups, "%s", err.text);
 	}
 	twice = plan_names_twice(&object->groups);
 	if (twice)
-		backup_problem(backup, "node %s: group %s is listed twice", object->name, twice);
+		backup_problem_at(backup, groups, "group %s is listed twice", twice);
 	if (object->index > 0)
 		backup->numbers[backup->n_numbers++] =
 			(struct backup_number){.number = object->index, .node = i};
@@ -1389,9 +1442,10 @@ static void backup_check_numbers(struct backup *backup)
 				" %lld is also used by %s; assigning a new one",
 				object->name, (long long)numbers[i].number, other);
 		else
-			backup_problem(backup,
-				"node %s: its " BACKUP_INDEX " %lld is also used by %s",
-				object->name, (long long)numbers[i].number, other);
+			backup_problem_at(backup,
+				(struct backup_place){"node", object->name, BACKUP_INDEX},
+				"its " BACKUP_INDEX " %lld is also used by %s",
+				(long long)numbers[i].number, other);
 	}
 }
 
@@ -1501,7 +1555,7 @@ static bool backup_check_phase(struct backup *backup, const struct db *db)
 	switch (backup->phase) {
 	case BACKUP_FILLING:
 		backup_end_object(backup);
-		free(TAKE(backup->about));
+		free(TAKE(backup->name));
 		backup->numbers = xcalloc(backup->nodes.n + 1, sizeof(*backup->numbers));
 		break;
 	case BACKUP_SELECTING:

@@ -115,9 +115,21 @@ void backup_value(struct backup *backup, const char *attribute, enum backup_form
 /* The object was computed from what this database has of it. If that is no longer so when it is to be written, it is left
  * alone, which is an error if it was to change. */
 void backup_pin(struct backup *backup, const struct db *db, bool changes);
+
+/* Where in the backup a problem is. Each member is NULL if the problem has none. */
+struct backup_place {
+	const char *kind, *name; /* "node", "group", "user" or "usergroup"; its name */
+	const char *attribute;
+};
+
+/* Problems of the present object are about this attribute from now on. */
+void backup_at_attribute(struct backup *backup, const char *attribute);
+/* Notes a problem of that object, whose kind and name it puts before the text. */
+void backup_problem_at(struct backup *backup, struct backup_place place, const char *fmt, ...)
+	PRINTF_LIKE(3, 4);
 /* Notes a problem, of the present object if there is one. */
 void backup_problem(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Notes a problem that belongs to no node or group; takes the text. */
+/* Notes a problem that belongs to no object; takes the text. */
 void backup_add_problem(struct backup *backup, char *text);
 
 /* Notes something unusual that does not prevent the restore; the same text only once. */
@@ -136,8 +148,8 @@ bool backup_check(struct backup *backup, const struct db *db);
 /* Why `only` selects nothing; "": it does, or there is none. */
 const char *backup_refusal(const struct backup *backup);
 size_t backup_problem_count(const struct backup *backup);
-void backup_each_problem(
-	const struct backup *backup, void (*fn)(const char *text, void *arg), void *arg);
+typedef void backup_problem_fn(const char *text, struct backup_place place, void *arg);
+void backup_each_problem(const struct backup *backup, backup_problem_fn *fn, void *arg);
 /* Notes about unusual values that are restored all the same. After BACKUP_NOTES_MAX the last one says so. */
 size_t backup_notes(const struct backup *backup, const char *const **ret);
 /* With BACKUP_ADD: the number of nodes or groups that the database has already. */

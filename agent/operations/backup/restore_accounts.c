@@ -283,11 +283,11 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 static void account_problem(
 	struct restore_accounts *r, enum account_kind kind, const char *name, const char *why)
 {
-	char shown[TEXT_PRINTABLE_MAX];
+	/* Besides its name, only the role of an account is edited by hand. */
+	const char *attribute = account_check_new_name(kind, name, NULL) == 0 ? "role" : NULL;
 
-	backup_add_problem(
-		r->reader->backup, xasprintf("%s %s: %s", account_noun(kind),
-					   text_printable(name, strlen(name), shown), why));
+	backup_problem_at(r->reader->backup,
+		(struct backup_place){account_noun(kind), name, attribute}, "%s", why);
 }
 
 void restore_accounts_read(

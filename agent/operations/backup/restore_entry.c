@@ -334,6 +334,7 @@ void restore_entry_read(struct restore_reader *reader, bool node, const char *na
 		const char *attribute = json_name(it);
 		char shown[TEXT_PRINTABLE_MAX];
 
+		backup_at_attribute(reader->backup, attribute);
 		if (text_eq(attribute, node ? "groups" : "nodes")) {
 			if (node)
 				read_groups(&r, it);

@@ -1,12 +1,16 @@
 #include "config.h"
 #include "backup/restore_report.h"
 
+#include <string.h>
+
 #include <errno.h>
 
 #include "backup/restore_accounts.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
+
+#define PLACE_NAME_MAX 4096
 
 static const char *const modes[] = {[BACKUP_INTO_EMPTY] = "empty",
 	[BACKUP_MERGE] = "merge",
@@ -75,16 +79,39 @@ json *restore_report_change(const char *kind, const char *name, const char *chan
 	return row;
 }
 
+struct problem_lists {
+	json *texts, *places;
+};
+
+/* An invalid name may have any length, and the answer has to fit into a frame. */
+static const char *if_short(const char *name)
+{
+	return name && strlen(name) <= PLACE_NAME_MAX ? name : NULL;
+}
+
+static void report_problem(const char *text, struct backup_place place, void *arg)
+{
+	const struct problem_lists *lists = arg;
+	json *row = json_add(lists->places, json_new_object());
+
+	restore_report_add(text, lists->texts);
+	json_set_str(row, "kind", place.kind);
+	json_set_str(row, "name", if_short(place.name));
+	json_set_str(row, "attribute", if_short(place.attribute));
+}
+
 json *restore_report_problems(const struct backup *backup)
 {
 	size_t n = backup_problem_count(backup);
 	CLEANUP(freep)
 	char *text = xasprintf("the backup has %zu problem%s; nothing was written", n, PLURAL(n));
 	json *answer = json_new_object();
+	struct problem_lists lists;
 
 	json_set_str(answer, "error", text);
-	backup_each_problem(
-		backup, restore_report_add, json_set(answer, "problems", json_new_array()));
+	lists.texts = json_set(answer, "problems", json_new_array());
+	lists.places = json_set(answer, "places", json_new_array());
+	backup_each_problem(backup, report_problem, &lists);
 	report_more(answer, n);
 	return answer;
 }

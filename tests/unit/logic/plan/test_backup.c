@@ -50,7 +50,7 @@ static struct backup *furnished(enum backup_mode mode)
 	return b;
 }
 
-static void print_problem(const char *text, void *arg)
+static void print_problem(const char *text, struct backup_place place UNUSED, void *arg)
 {
 	ck_assert_int_eq(buf_printf(arg, "%s\n", text), 0);
 }
