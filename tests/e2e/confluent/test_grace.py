@@ -90,6 +90,15 @@ def test_a_member_that_is_cut_off_closes_its_consoles_after_the_grace(site):
 
 
 @pytest.mark.takes(35)
+def test_members_that_all_lose_each_other_close_their_consoles_after_the_grace(site):
+    """None of them can know that the others lack quorum, too."""
+    with shipped.cut(site, *site.servers):
+        for server in site.servers:
+            server.has_consoles(deadline=40)
+            reaches(server, "closed")
+
+
+@pytest.mark.takes(35)
 def test_the_bridge_closes_the_consoles_and_disarms_the_guard_while_the_agent_hangs(site):
     server = site.servers[1]
     with shipped.stalled("agent", server):
