@@ -50,7 +50,7 @@ def test_a_large_change_shows_progress_at_a_terminal_only(world):
 
 
 class SlowAgent(FakeAgent):
-    """Of release 0.2.0, which does not know `working`. It begins an answer, and leaves the rest to the test."""
+    """It refuses `working`. It begins an answer, and leaves the rest to the test."""
 
     def __init__(self, folder, beginning):
         self.connections, self.beginning = [], beginning

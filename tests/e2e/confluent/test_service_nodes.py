@@ -20,7 +20,6 @@ from harness.etcd.hosting import External
 from harness.member.agent import COMMAND
 from harness.member.findings import findings
 from harness.network.networks import AGENT_PORT, Namespaces
-from harness.releases import released
 from harness.standins.follower import crypt
 from harness.standins.follower_database import VERSIONS
 
@@ -254,24 +253,6 @@ def test_master_keys_survive_a_change_of_the_collective_key(site):
     succeeds(site.racks[0].agent, "rekey")
     # Before that, the leader restarts each etcd in turn.
     wait_until(lambda: site.etcd.get(record).value.split(":")[2] != key_id, "the record to be sealed again")
-
-
-@pytest.mark.slow
-def test_an_upgrade_replaces_no_master_key(new_site, each_etcd):
-    """Each member of release 0.3.0 has its own key, and a load would interrupt its confluent."""
-    site = new_site(etcd=each_etcd, confluent=StandIns()).start(1)
-    server = site.server("mgt2")
-    released.use_released(server.agent, True, "0.3.0")
-    key = server.master_key
-    server.revive()
-    site.join(server.agent)
-    site.serving()
-    loads = server.state()["loads"]
-    released.use_released(server.agent, False)
-    server.agent.restart()
-    wait_until(lambda: site.etcd.get(site.key("masterkeys/mgt2")), "its key to be stored")
-    site.serving()
-    assert (server.master_key, server.state()["loads"]) == (key, loads)
 
 
 def test_a_member_without_the_collective_key_leaves_its_stored_master_key(new_site):

@@ -105,8 +105,10 @@ def test_members_of_release_0_2_that_share_a_key_are_reported_and_can_be_separat
         mgt2 = with_key_of(site, mgt1, "mgt2", released=True)
         assert mgt2.join(mgt1, token).rc == 0
     site.wait_voters(1, 1)
+    for member in (mgt2, mgt1):
+        member.term()
     for member in (mgt1, mgt2):
-        use_released(member, False).restart()
+        use_released(member, False).start()
     site.settled([mgt1, mgt2])
     answer = mgt1.collective("show", "--check")
     assert answer.rc == 1 and "mgt1 and mgt2 have the same key" in answer.out, answer

@@ -193,11 +193,11 @@ def test_with_an_etcd_that_checks_permissions(new_site, etcd_of_kind, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.takes(20)
-def test_with_the_built_in_etcd_beside_former_releases(new_site, tmp_path):
-    """Their supervisors have started the etcds."""
+def test_with_the_built_in_etcd_beside_the_last_release(new_site, tmp_path):
+    """Its supervisors have started the etcds."""
     site = new_site(confluent=None)
-    members = [released.use_released(site.agent(name, start=False, name=name), True, release).start()
-               for name, release in (("mgt1", "0.3.0"), ("mgt2", "0.3.0"), ("mgt3", "0.2.0"))]
+    members = [released.use_released(site.agent(name, start=False, name=name)).start()
+               for name in ("mgt1", "mgt2", "mgt3")]
     with site.set_up():
         for joiner in members[1:]:
             assert joiner.join(members[0], members[0].invite(joiner.title)).rc == 0

@@ -23,7 +23,6 @@ import time
 from .. import EVENTUALLY
 from ..base.wait import Timeout, wait_until
 from ..faults import shipped
-from ..member.agent import AGENT
 from .apiclient import KEY_TIMEOUT, LATE, ApiClient, Failed
 from .installer import arm
 from .installer_kinds import CLORTHO, KEY_TIMEOUTS, KINDS
@@ -36,7 +35,6 @@ RETRY = 2  # A real node pauses for 10 s before it asks for a key again, and wou
 REBOOT = shipped.TTL  # from `nodedeploy` to the boot; real firmware takes much longer
 BRIDGED = 8.5  # A report is answered in time if the outage that holds it back ends within this time.
 ELECTION = 6  # from the loss of one voter until etcd has a leader, and all members use another voter
-DROPOUT = 6.5  # Release 0.5.0 waits for an offline member until it has had its own lease for this long.
 SILENCE = KEY_TIMEOUTS[CLORTHO] - 4  # An agent that stalls for so long may miss the time of its next empty field.
 START = 3  # from the start of an agent until it listens
 SPREAD = 1  # in which a change reaches a healthy confluent
@@ -188,8 +186,7 @@ class Racks:
             request = node.call(step)
             node.staged |= step == "staged"
             for server in candidates:
-                offers = node.staged and self.offers_again(node, server)
-                assert not offers or self.is_left_alone(server), \
+                assert not (node.staged and self.offers_again(node, server)), \
                     f"{server} offers a second installation after {request.server} has acknowledged {step}"
             assert step == "deploycfg" or self.is_stored(node, profile, step), \
                 f"{request.server} has acknowledged {step}, but etcd lacks it"
@@ -251,10 +248,7 @@ class Racks:
             if fault.began > request.ended:
                 break
             costs_voter = fault.effect in (LOSES_ETCD, POWER) and fault.servers[0] in self.heads
-            # A member of a former release waits for all others, also while they recover from the loss of a lease.
-            if request.server.helper_program != AGENT:
-                ends.append(fault.ended + (DROPOUT if costs_voter else 0))
-            elif request.server in fault.servers:
+            if request.server in fault.servers:
                 ends.append(fault.ended)
             elif costs_voter:
                 ends.append(fault.ended if fault.servers[1:] else min(fault.ended, fault.began + ELECTION))
@@ -263,11 +257,6 @@ class Racks:
     def is_broken(self, server, began, ended):
         return any(fault.effect in (BREAKS, POWER) and server in fault.servers and fault.began < ended and
                    began < self.recovered(fault, server) for fault in self.faults)
-
-    def is_left_alone(self, server):
-        """Release 0.5.0 lets a confluent without a bridge make offers for 30 s, and no installer waits that long."""
-        now = time.monotonic()
-        return server.helper_program != AGENT and self.is_broken(server, now, now)
 
     def has_missed_key(self, node, request):
         """Returns whether a fault may have kept the server from learning that the node has its key."""
@@ -279,8 +268,6 @@ class Racks:
 
     def excuse_key(self, request):
         """Returns why a node's only request for its key was allowed to fail, or None."""
-        if request.server.helper_program != AGENT:
-            return "its server is of a former release"
         for fault in self.faults:
             if request.server not in fault.servers or fault.ended + START < request.began or \
                     fault.began > request.ended:
@@ -298,8 +285,6 @@ class Racks:
             return self.excuse_key(request)
         if self.is_broken(server, request.began, request.ended):
             return "its server lacked power or a bridge"
-        if request.status == 500 and server.helper_program != AGENT:
-            return "its server is of a former release"
         # A confluent that still knows the node as armed writes even for a read.
         may_be_armed = not any(one.server is server and one.status == 200 for one in node.requests)
         if request.status == 500 and may_be_armed and self.has_missed_key(node, request):
@@ -315,8 +300,7 @@ class Racks:
         for fault in self.faults:
             if fault.began < max(held, request.ended):
                 held = max(held, self.recovered(fault, request.server))
-        if request.server.helper_program == AGENT and not self.is_broken(request.server, request.began, held) and \
-                not self.is_stored(node, profile, request.step):
+        if not self.is_broken(request.server, request.began, held) and not self.is_stored(node, profile, request.step):
             self.report(node, request.began, f"{request.server} has never stored the late report {request.step}")
 
     def judge(self):

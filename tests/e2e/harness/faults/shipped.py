@@ -7,13 +7,11 @@
 
 import contextlib
 import pathlib
-import signal
 import time
 
 from .. import EVENTUALLY
 from ..base.wait import holds_for, wait_until
 from ..confluent.real import CONFLUENT
-from ..member.agent import AGENT
 from ..network.networks import Namespaces
 
 TTL = 6
@@ -84,9 +82,7 @@ def terminated(name, server):
     """The same with SIGTERM."""
     # A bridge first ends confluent's boot offers, which takes up to 10 s.
     status = server.process(name).term(40)
-    # The agents of former releases crash if they are stopped while a write waits for etcd.
-    is_known = name == "agent" and server.helper_program != AGENT and status == -signal.SIGSEGV
-    assert status == 0 or is_known, f"the {name} of {server} has ended with status {status}"
+    assert status == 0, f"the {name} of {server} has ended with status {status}"
     yield
     server.start(name)
 
