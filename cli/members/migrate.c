@@ -21,8 +21,7 @@ int run_migrate(struct call *call)
 	struct err err = {""};
 	int rc;
 
-	/* Every release knows "own"; an agent of 0.2 does not know "builtin". */
-	json_set_str(request, "to", text_eq(call->args[0], "builtin") ? "own" : call->args[0]);
+	json_set_str(request, "to", call->args[0]);
 	rc = command_collect(
 		call, request, CLIENT_WRITE_TIMEOUT, migrate_on_frame, call->err, &end, &err);
 	return rc < 0 ? command_failed(call, err.text) : command_print_status(call, end);

@@ -199,7 +199,7 @@ static const struct {
 	command_step_fn *go;
 } migrations[] = {
 	{"builtin", migrate_to_builtin},
-	{"own", migrate_to_builtin}, /* its name in release 0.2 */
+	{"own", migrate_to_builtin}, /* The command of release 0.8.0 sends this name. */
 	{"external", migrate_to_external},
 	{"stop", migrate_stop},
 };
