@@ -420,10 +420,9 @@ const char *format_size(double bytes, char *dst)
 
 const char *format_duration(double seconds, char *dst)
 {
-	/* the number may come from another server, whose clock may be wrong */
+	/* The number may come from another server, whose clock may be wrong in either direction. */
 	if (!(seconds > 0))
 		seconds = 0;
-	/* release 0.2 sends the largest number for an age that it does not know */
 	if (seconds > 1e10) {
 		snprintf(dst, NUM_DURATION_MAX, "an unknown time");
 		return dst;

@@ -14,7 +14,9 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "conf/conf.h"
 #include "io/bolt.h"
+#include "wire/json.h"
 
 /* ---- the database ---- */
 
@@ -44,7 +46,7 @@ bool data_version_read(const char *database, char ret[ETCD_VERSION_MAX])
 	return true;
 }
 
-/* etcd writes these values as JSON without blanks. Their ids have 64 bits, which a parser for JSON would round. */
+/* etcd writes the voters as JSON without blanks. Their ids have 64 bits, which a parser for JSON would round. */
 struct members_scan {
 	char *voters; /* raft's, as ",ID,ID,"; NULL: not stored, as by etcd 3.4 */
 	bool promoted, private, remote;
@@ -67,14 +69,21 @@ static int members_on_member(struct bolt_walk *walk, struct bolt_bytes key, stru
 {
 	struct members_scan *scan = walk->arg;
 	CLEANUP(freep) char *hex = xstrndup((const char *)key.at, key.len);
-	CLEANUP(freep) char *text = xstrndup((const char *)value.at, value.len);
+	CLEANUP(json_freep) json *member = NULL;
+	struct err ignored = {""};
+	bool is_learner = false;
+	const char *url;
 	uint64_t id;
 
-	if (strstr(text, "\"peerURLs\":[\"" ETCD_PRIVATE_URL))
+	if (json_parse((const char *)value.at, value.len, &member, &ignored) < 0)
+		return 0;
+	url = json_text(json_first(json_get(member, "peerURLs")));
+	if (url && text_starts(url, ETCD_PRIVATE_URL))
 		scan->private = true;
-	else if (!strstr(text, "://127.") && !strstr(text, "://[::1]"))
+	else if (!url || !conf_url_is_loopback(url))
 		scan->remote = true;
-	if (scan->voters && strstr(text, "\"isLearner\":true") && num_hex(hex, &id) == 0) {
+	json_as_bool(json_get(member, "isLearner"), &is_learner);
+	if (scan->voters && is_learner && num_hex(hex, &id) == 0) {
 		CLEANUP(freep) char *voter = xasprintf(",%" PRIu64 ",", id);
 
 		if (strstr(scan->voters, voter))

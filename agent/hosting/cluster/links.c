@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "cluster/cluster.h"
 #include "cluster/local.h"
 #include "core/roster.h"
@@ -62,7 +63,7 @@ static void links_add(
 {
 	const struct etcd_cluster_request request = {
 		.kind = ETCD_CLUSTER_STATUS, .at = url, .timeout = REACH_TIMEOUT};
-	const char *address = text_after(url, "https://");
+	const char *address = url_after_scheme(url);
 	struct probe *p = &l->at[l->n];
 
 	if (!address || !etcd_health_may_ask(url, true))
