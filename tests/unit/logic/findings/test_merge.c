@@ -116,7 +116,7 @@ static const struct {
 	{FINDING_HARDWARE, "a value", "2 members (mgt1, mgt2): a value", NULL},
 	/* Its detail is only in the remedy. */
 	{FINDING_KEY_MISSING, NULL,
-		"2 members lack the collective key, so it can't read or write "
+		"2 members lack the collective key, so they can't read or write "
 		"secrets: mgt1, mgt2",
 		NULL},
 };
