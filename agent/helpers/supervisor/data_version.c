@@ -75,8 +75,11 @@ static int members_on_member(struct bolt_walk *walk, struct bolt_bytes key, stru
 	const char *url;
 	uint64_t id;
 
-	if (json_parse((const char *)value.at, value.len, &member, &ignored) < 0)
+	/* A member that can't be read may be on another server. */
+	if (json_parse((const char *)value.at, value.len, &member, &ignored) < 0) {
+		scan->remote = true;
 		return 0;
+	}
 	url = json_text(json_first(json_get(member, "peerURLs")));
 	if (url && text_starts(url, ETCD_PRIVATE_URL))
 		scan->private = true;
