@@ -136,12 +136,13 @@ int restore_config_check_complete(const struct restore_files *f, struct err *err
 static const json *config_find(const struct restore_files *f, const json *place)
 {
 	for (size_t i = 0; sections[i]; i++) {
-		const json *object =
-			json_get(json_get(f->main, sections[i]), answer_text(place, "name"));
-		const json *attribute = json_get(object, answer_text(place, "attribute"));
+		const json *object, *attribute;
 
-		if (text_eq(kinds[i], answer_text(place, "kind")))
-			return attribute ? attribute : object;
+		if (!text_eq(kinds[i], answer_text(place, "kind")))
+			continue;
+		object = json_get(json_get(f->main, sections[i]), answer_text(place, "name"));
+		attribute = json_get(object, answer_text(place, "attribute"));
+		return attribute ? attribute : object;
 	}
 	return NULL;
 }
@@ -152,12 +153,15 @@ void restore_config_print_problems(const struct restore_files *f, FILE *out, con
 
 	json_foreach (it, json_at(answer, "problems")) {
 		const json *subject = f->config ? config_find(f, place) : NULL;
+		const char *text = json_text(it);
 
-		if (subject && json_text(it))
-			output_line(out, DUMP_CONFIG ", line %zu: %s", config_line(f, subject),
-				json_text(it));
-		else if (json_text(it))
-			output_line(out, "%s", json_text(it));
 		place = place ? json_next(place) : NULL;
+		if (!text)
+			continue;
+		if (subject)
+			output_line(
+				out, DUMP_CONFIG ", line %zu: %s", config_line(f, subject), text);
+		else
+			output_line(out, "%s", text);
 	}
 }

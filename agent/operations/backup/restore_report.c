@@ -1,9 +1,8 @@
 #include "config.h"
 #include "backup/restore_report.h"
 
-#include <string.h>
-
 #include <errno.h>
+#include <string.h>
 
 #include "backup/restore_accounts.h"
 #include "base/mem.h"
