@@ -25,6 +25,7 @@ const struct verb verbs[] = {
 						"the screen or are silenced"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
+		.waits = true,
 		.run = run_status,
 	},
 	{
@@ -42,6 +43,7 @@ const struct verb verbs[] = {
 				{0, "check",
 					.help = "Print one line and exit as monitoring plugins do: 0 OK, 1 warning, 2 critical"},
 			},
+		.waits = true,
 		.run = run_show,
 	},
 	{
@@ -73,6 +75,7 @@ const struct verb verbs[] = {
 					.help = "Begin with the changes after this revision instead of the current state"},
 				{0, "json", .help = "Print one line of JSON for each change"},
 			},
+		.waits = true,
 		.run = run_watch,
 	},
 	{
@@ -87,6 +90,7 @@ const struct verb verbs[] = {
 					.help = "How long a member may take to read its files (5s to 10m, default 8s)"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
+		.waits = true,
 		.run = run_check,
 	},
 	{
@@ -193,6 +197,7 @@ const struct verb verbs[] = {
 				{0, "if-needed", .help = "Succeed immediately, even without an invitation, if this server is already in SERVER's collective"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
+		.waits = true,
 		.run = run_join,
 	},
 	{
@@ -252,6 +257,7 @@ const struct verb verbs[] = {
 				{0, "status", .help = "Show the progress of the last change"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
+		.waits = true,
 		.run = run_rekey,
 	},
 	{
@@ -300,6 +306,7 @@ const struct verb verbs[] = {
 				{0, "if-needed", .help = "Succeed if MEMBER is already drained, even while moves are paused"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
+		.waits = true,
 		.run = run_drain,
 	},
 	{
@@ -349,6 +356,7 @@ const struct verb verbs[] = {
 				{0, "force", .help = "Move nodes even if jobs such as firmware updates are running"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
+		.waits = true,
 		.run = run_rebalance,
 	},
 	{

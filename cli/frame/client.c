@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/frame/caller.h"
 #include "cli/frame/progress.h"
 #include "wire/envelope.h"
 #include "wire/frame.h"
@@ -203,13 +204,12 @@ static void client_show_progress(const struct client *c)
 /* Waits until the socket is ready for events, at most up to the deadline. */
 static int client_wait(struct client *c, short events, struct err *err)
 {
-	struct pollfd p = {.fd = c->fd, .events = events};
 	usec_t step = progress_enabled() && !c->silent ? PROGRESS_PERIOD : POLL_MAX;
 	char shown[NUM_DURATION_MAX];
 
 	for (;;) {
 		usec_t left = usec_min(c->deadline - client_now(), step);
-		int rc = left > 0 ? poll(&p, 1, (int)(left / USEC_PER_MSEC) + 1) : 0;
+		int rc = left > 0 ? caller_poll(c->fd, events, left) : 0;
 
 		if (rc > 0)
 			return 0;
@@ -222,7 +222,7 @@ static int client_wait(struct client *c, short events, struct err *err)
 			continue;
 		}
 		/* the work may have ended while the agent was asked */
-		if (rc == 0 && poll(&p, 1, 0) > 0)
+		if (rc == 0 && caller_poll(c->fd, events, 0) > 0)
 			return 0;
 		if (rc == 0)
 			return err_set(err, -ETIMEDOUT,

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/frame/caller.h"
 #include "cli/frame/client.h"
 #include "wire/envelope.h"
 
@@ -101,7 +101,7 @@ bool command_asks_again(int rc, usec_t deadline)
 
 	if (left <= 0 || !command_is_temporary(rc))
 		return false;
-	poll(NULL, 0, (int)(usec_min(left, USEC_PER_SEC) / USEC_PER_MSEC) + 1);
+	caller_sleep(usec_min(left, USEC_PER_SEC));
 	return true;
 }
 

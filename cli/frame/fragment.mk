@@ -1,5 +1,6 @@
 cli_libcli_a_SOURCES += \
 	%D%/ask.c %D%/ask.h \
+	%D%/caller.c %D%/caller.h \
 	%D%/client.c %D%/client.h \
 	%D%/commands.c %D%/commands.h \
 	%D%/help.c \

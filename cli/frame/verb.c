@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
+#include "cli/frame/caller.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/this_host.h"
 #include "cli/nodes/target.h"
@@ -416,6 +417,8 @@ static int run_verb(
 		output_line(call->err, "%s: %s", program, text.text);
 		rc = CLI_FAILED;
 	} else {
+		if (verb->waits)
+			caller_watch(call->out, call->err);
 		rc = verb->run(call);
 	}
 	call_done(call);

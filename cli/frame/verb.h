@@ -52,6 +52,9 @@ struct verb {
 	bool objects;	       /* the first argument names nodes or groups */
 	bool runs;   /* the second argument is a program; what follows it belongs to the program */
 	bool passes; /* from the first word that is none of its options, all belong to a program */
+	/* It may wait for others, and then ends with its caller (cli/frame/caller.h). Not for a verb of several steps, which
+	 * had better complete them. */
+	bool waits;
 	const char *help; /* one line */
 	const char
 		*details; /* follows it in the help of this verb and in the manual; may be NULL */

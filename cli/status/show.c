@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/frame/caller.h"
 #include "cli/frame/client.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/output.h"
@@ -553,7 +554,6 @@ static void print_lines(FILE *out, const char *text)
 
 static int show_watch(struct call *call, usec_t every)
 {
-	struct timespec pause = {every / USEC_PER_SEC, every % USEC_PER_SEC * 1000};
 	bool terminal = !call_option(call, "json") && isatty(fileno(call->out));
 	CLEANUP(freep) char *last = xstrdup("");
 	CLEANUP(freep) char *last_notes = xstrdup("");
@@ -577,7 +577,7 @@ static int show_watch(struct call *call, usec_t every)
 		free(last_notes);
 		last = shown;
 		last_notes = notes;
-		nanosleep(&pause, NULL);
+		caller_sleep(every);
 	}
 	return CLI_FAILED;
 }

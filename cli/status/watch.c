@@ -9,11 +9,11 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
+#include "cli/frame/caller.h"
 
 #define RETRY_LIMIT  (60 * USEC_PER_SEC)
 #define RETRY_PERIOD (250 * USEC_PER_MSEC)
@@ -166,7 +166,6 @@ static json *watch_make_request(const struct watch_state *w)
 
 static int watch_follow(struct watch_state *w)
 {
-	static const struct timespec pause = {.tv_nsec = RETRY_PERIOD * 1000};
 	bool ever = false;
 	usec_t left = 0;
 	struct err err;
@@ -193,7 +192,7 @@ static int watch_follow(struct watch_state *w)
 		if (left <= 0)
 			return command_failed(w->call, err.text);
 		left -= RETRY_PERIOD;
-		nanosleep(&pause, NULL);
+		caller_sleep(RETRY_PERIOD);
 	}
 }
 

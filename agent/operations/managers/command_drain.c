@@ -578,7 +578,6 @@ static void drain_go(struct command *cmd)
 		command_fail(cmd, err.text);
 		return;
 	}
-	cmd->ends_with_client = true;
 	if (held && !held->drain.exists) {
 		/* The stop moves the nodes anyway, but this drain has to outlast it. */
 		drain_give_order(d);
@@ -600,6 +599,7 @@ static void drain_begin(struct command *cmd, const json *message, bool stop)
 	d = command_work(cmd, sizeof(*d), drain_done);
 	d->cmd = cmd;
 	d->stop = stop;
+	cmd->ends_with_client = true;
 	if (command_reason(message, &d->reason, &err) < 0 ||
 		json_bool_or(message, "force", false, &d->force, &err) < 0 ||
 		json_bool_or(message, "wait", true, &d->wait, &err) < 0)

@@ -588,7 +588,6 @@ static void rebalance_go(struct command *cmd)
 		command_fail(cmd, err.text);
 		return;
 	}
-	cmd->ends_with_client = true;
 	r->scan = node_scan_new(cmd->env->failover_env, &options, rebalance_on_scanned, r);
 }
 
@@ -628,6 +627,7 @@ static void rebalance_begin(struct command *cmd, const json *message, bool assig
 
 	r->cmd = cmd;
 	r->assign = assign;
+	cmd->ends_with_client = true;
 	snprintf(r->id, sizeof(r->id), "%016" PRIx64, random_u64());
 	if (rebalance_parse(message, r, &err) < 0)
 		command_fail(cmd, err.text);
