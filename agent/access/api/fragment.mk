@@ -9,6 +9,7 @@ agent_libagent_a_SOURCES += \
 	%D%/hardware.c %D%/hardware.h \
 	%D%/listing.c \
 	%D%/logins.c %D%/logins.h \
+	%D%/outlets.c %D%/outlets.h \
 	%D%/peer_login.c %D%/peer_login.h \
 	%D%/request.c \
 	%D%/resource_request.h \

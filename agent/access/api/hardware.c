@@ -25,6 +25,7 @@
 #include "api/audit.h"
 #include "api/conn.h"
 #include "api/file.h"
+#include "api/outlets.h"
 #include "api/resource_request.h"
 #include "base/buf.h"
 #include "base/macros.h"
@@ -419,6 +420,7 @@ void api_hardware_parts_free(struct api_hardware_part *parts, size_t n)
 		free(parts[i].manager);
 		free(parts[i].path);
 		free(parts[i].file);
+		api_outlets_free(parts[i].outlets);
 	}
 	free(parts);
 }
@@ -599,6 +601,95 @@ static const char *hardware_member_for(
 	return hardware_member_by_method(server, db, node);
 }
 
+/* ---- outlets ---- */
+
+struct outlet_search {
+	const struct resource_request *request;
+	const struct db *db;
+	const struct api_hardware_part *part;
+	uint32_t node;
+};
+
+/* Returns what to do if an outlet of this PDU gives no answer. The caller frees it. */
+static char *outlet_advice(const struct outlet_search *search, const char *name)
+{
+	const struct api_hardware *server = search->request->hardware;
+	const bool here = api_request_peer(search->request->req)->here;
+	const char *asked = search->part->manager, *member;
+	uint32_t pdu;
+
+	if (!db_node_find(search->db, name, &pdu))
+		return xstrdup("there is no such node");
+	member = hardware_member_by_method(server, search->db, pdu);
+	if (here || (!*member && text_eq(asked, db_managed_text(search->db, search->node))))
+		member = asked;
+	if (!*member)
+		return xasprintf("no member manages that PDU: choose one with nodeattrib %s "
+				 "collective.manager=MEMBER",
+			name);
+	if (!text_eq(member, asked) && !hardware_is_active(server, member))
+		return xasprintf("its manager %s is not active; root can bypass it: collective on "
+				 "--here COMMAND",
+			member);
+	return xasprintf("check that %s can log in to that PDU", member);
+}
+
+/* Sets the text of one of the node's attributes; for an expression that does not evaluate, its name in braces. False: it is
+ * unset or empty. */
+static bool outlet_text(const struct outlet_search *search, const char *attribute, struct buf *ret)
+{
+	struct db_value value;
+
+	if (!db_node_value(search->db, search->node, attribute, &value))
+		return false;
+	if (db_node_text(search->db, search->node, &value, ret, NULL) == 0)
+		return ret->len;
+	buf_reset(ret);
+	return buf_printf(ret, "{%s}", attribute) == 0;
+}
+
+static bool outlet_search_on_value(const char *name, const struct db_value *value UNUSED, void *arg)
+{
+	const struct outlet_search *search = arg;
+	CLEANUP(buf_done) struct buf pdu = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	CLEANUP(buf_done) struct buf number = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+
+	if (!attribute_is_pdu_of(name, hardware_inlet(search->request)) ||
+		!outlet_text(search, name, &pdu))
+		return true;
+
+	/* It is "power" or "power.NAME". */
+	CLEANUP(freep) char *stem = xstrndup(name, strlen(name) - strlen(".pdu"));
+	CLEANUP(freep) char *attribute = xasprintf("%s.outlet", stem);
+	const char *supply = text_after(stem, "power.");
+	CLEANUP(freep) char *inlet = supply ? xasprintf("inlet_%s", supply) : xstrdup("default");
+	CLEANUP(freep) char *advice = outlet_advice(search, buf_cstr(&pdu));
+
+	api_outlets_add(search->part->outlets,
+		&(struct api_outlet){
+			.node = db_node_name(search->db, search->node),
+			.inlet = inlet,
+			.pdu = buf_cstr(&pdu),
+			.number = outlet_text(search, attribute, &number) ? buf_cstr(&number) : "?",
+			.advice = advice,
+		});
+	return true;
+}
+
+static void part_add_outlets(
+	const struct resource_request *request, const struct db *db, struct api_hardware_part *part)
+{
+	struct outlet_search search = {request, db, part};
+
+	part->outlets = api_outlets_new();
+	for (size_t i = 0; i < part->n; i++) {
+		if (db_node_find(db, part->nodes[i], &search.node))
+			db_node_each(db, search.node, outlet_search_on_value, &search);
+	}
+}
+
+/* ---- handing over ---- */
+
 static json *hardware_names(const struct db *db, const struct bitset *nodes)
 {
 	json *names = json_new_array();
@@ -654,6 +745,8 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 			end++;
 		ret.parts[ret.n++] = part_make(request, &source, all + begin, end - begin);
 	}
+	for (size_t i = 0; i < ret.n && hardware_inlet(request); i++)
+		part_add_outlets(request, db, &ret.parts[i]);
 	for (size_t i = 0; i < n; i++)
 		free(all[i].file);
 	if (ret.n > 1 && text_eq(request->parts[2], "layout")) {

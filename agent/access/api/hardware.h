@@ -26,6 +26,7 @@ struct api_hardware_part {
 	char **nodes; /* sorted by strcmp() */
 	size_t n;
 	enum api_identity identity;
+	struct api_outlets *outlets; /* NULL: the request is not for the outlets of nodes */
 };
 
 struct api_hardware_request {

@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "api/file.h"
+#include "api/outlets.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -66,7 +67,8 @@ struct relay_part {
 	char *error;	   /* the program's first error without a node; NULL: none */
 	int code;	   /* of that error */
 	bool rejected;	/* the error blames the request, so the part waits for the other answers */
-	char *refusal;	/* being sent for each node that was not answered; NULL: none */
+	bool ending;	/* the client is getting what the program has left out */
+	char *refusal;	/* for each node that was not answered; NULL: none */
 	size_t refused; /* up to this node */
 };
 
@@ -136,9 +138,14 @@ static void relay_request_end(struct relay_request *r)
 
 /* ---- errors ---- */
 
-/* Sends the refusal for each node of the part that was not answered, as fast as the client reads, and then ends the part.
- * There may be many thousand, so the frames are written as text; names of nodes need no escaping (base/name.h). */
-static void relay_part_refuse(struct relay_part *part)
+static bool relay_is_congested(const struct relay_request *r)
+{
+	return !r->aborted && api_request_congested(r->req);
+}
+
+/* Sends the refusal for each node of the part that was not answered. There may be many thousand, so the frames are written as
+ * text; names of nodes need no escaping (base/name.h). False: the client has to read first. */
+static bool relay_part_refuse(struct relay_part *part)
 {
 	struct relay_request *r = part->request;
 	const struct api_hardware_part *spec = part->spec;
@@ -148,20 +155,51 @@ static void relay_part_refuse(struct relay_part *part)
 
 		if (part->answered[part->refused])
 			continue;
-		if (!r->aborted && api_request_congested(r->req))
-			return;
+		if (relay_is_congested(r))
+			return false;
 		if (buf_printf(&b, "{\"databynode\":{\"%s\":%s}}", spec->nodes[part->refused],
 			    part->refusal) == 0)
 			api_request_forward(r->req,
 				&(struct frame){.type = FRAME_JSON, .body = b.data, .len = b.len});
 		buf_done(&b);
 	}
-	free(TAKE(part->refusal));
+	return true;
+}
+
+/* False: the client has to read first. */
+static bool relay_part_complete_outlets(struct relay_part *part)
+{
+	struct relay_request *r = part->request;
+
+	while (!relay_is_congested(r)) {
+		const char *node;
+		json *answer = api_outlets_next_missing(part->spec->outlets, &node);
+
+		if (!answer)
+			return true;
+		if (r->spec.by_node)
+			answer = json_new_object_with(
+				"databynode", json_new_object_with(node, answer));
+		api_request_reply(r->req, answer);
+	}
+	return false;
+}
+
+/* Sends what the program has left out, as fast as the client reads, and then ends the part. */
+static void relay_part_finish(struct relay_part *part)
+{
+	part->ending = true;
+	if (part->refusal && !relay_part_refuse(part))
+		return;
+	if (part->spec->outlets && !relay_part_complete_outlets(part))
+		return;
+	part->ending = false;
 	relay_part_end(part);
 }
 
 static void relay_part_fail_nodes(struct relay_part *part, int code, const char *text)
 {
+	const struct api_hardware_part *spec = part->spec;
 	CLEANUP(json_freep) json *error = json_new_object();
 	struct buf refusal = BUF_INIT(8 * ERR_TEXT_MAX);
 
@@ -170,7 +208,11 @@ static void relay_part_fail_nodes(struct relay_part *part, int code, const char 
 	if (json_print(error, &refusal) < 0)
 		abort(); /* a text of ERR_TEXT_MAX fits */
 	part->refusal = buf_take(&refusal);
-	relay_part_refuse(part);
+	for (size_t i = 0; spec->outlets && i < spec->n; i++) {
+		if (!part->answered[i])
+			api_outlets_note(spec->outlets, spec->nodes[i], error);
+	}
+	relay_part_finish(part);
 }
 
 /* Takes an error for all nodes of the part, and ends it. */
@@ -291,6 +333,7 @@ static void relay_reply_own_item(struct relay_request *r, const char *href)
 static bool relay_part_parse(struct relay_part *part, const struct frame *frame, bool *ret_done)
 {
 	CLEANUP(json_freep) json *message = NULL;
+	struct api_outlets *outlets = part->spec->outlets;
 	const json *nodes, *node;
 
 	if (frame->type != FRAME_JSON || frame->len > PARSED_MAX ||
@@ -305,10 +348,15 @@ static bool relay_part_parse(struct relay_part *part, const struct frame *frame,
 	}
 	nodes = json_get(message, "databynode");
 	if (nodes) {
-		json_foreach (node, nodes)
+		json_foreach (node, nodes) {
 			relay_part_note(part, json_name(node));
+			if (outlets)
+				api_outlets_note(outlets, json_name(node), node);
+		}
 		return true;
 	}
+	if (outlets && !part->request->spec.by_node)
+		api_outlets_note(outlets, part->spec->nodes[0], message);
 	if (part->request->spec.by_node && json_text(json_get(message, "error"))) {
 		relay_part_keep_error(part, message, frame);
 		return false;
@@ -329,7 +377,7 @@ static void relay_part_complete(struct relay_part *part)
 	else
 		line_release(TAKE(part->line));
 	if (!part->error) {
-		relay_part_end(part);
+		relay_part_finish(part);
 	} else if (part->code >= SERVER_ERROR || r->file) {
 		relay_part_fail_nodes(part, part->code, part->error);
 	} else {
@@ -502,8 +550,8 @@ static void relay_on_drained(void *arg)
 	if (r->paused)
 		relay_pause(r, false);
 	for (size_t i = 0; i < n; i++) {
-		if (r->parts[i].refusal)
-			relay_part_refuse(&r->parts[i]);
+		if (r->parts[i].ending)
+			relay_part_finish(&r->parts[i]);
 	}
 	relay_advance(r);
 }
@@ -653,8 +701,8 @@ static void relay_request_abort(struct relay_request *r)
 
 		if (!part->queue->failure)
 			part->queue->failure = xstrdup(why);
-		if (part->refusal) {
-			relay_part_refuse(part);
+		if (part->ending) {
+			relay_part_finish(part);
 		} else if (part->line) {
 			line_free(TAKE(part->line));
 			relay_part_fail(part, why);

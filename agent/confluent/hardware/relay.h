@@ -4,7 +4,7 @@
  * their ends; then the client gets one end.
  *
  * A manager that can't be reached, or is lost before it has answered, is an error for each of its nodes that were not
- * answered. The others are not held up.
+ * answered. The others are not held up. An outlet that an answer leaves out gets an error of its own (api/outlets.h).
  *
  * A client's connection has one connection to each program that it needs, and its next requests use the same ones. If one
  * of them turns out to be dead, a `retrieve` is sent again over a new one. A change is not, because it may have been

@@ -87,18 +87,25 @@ def test_outlets_and_bays_need_no_manager_of_the_node(new_site, each_etcd):
     with pdu_of(site, "mgt1") as pdu:
         site.run("nodedefine sw1,sw2 power.pdu=pdu1 power.outlet=1 enclosure.manager=n1 enclosure.bay=1")
         site.run("nodeattrib sw2 collective.manager=mgt2")
+        site.run("nodedefine pdu2 hardwaremanagement.method=geist collective.manager=mgt2")
+        site.run("nodedefine sw3 power.a.pdu=pdu1 power.a.outlet=1 power.b.pdu=pdu2 power.b.outlet=1")
         site.serving()
         answer = run_here(mgt2, "nodepower", "sw1", "pdu_status")
         assert answer.out == "sw1: default: on\n", answer
         assert not site.stored("pdu1", "pubkeys.tls_hardwaremanager")
         answer = mgt2.tool("nodepower", "sw1", "pdu_off")
         assert (answer.out, pdu.state) == ("sw1: default: off\n", "off"), answer
+        answer = mgt2.tool("nodepower", "sw1,sw2", "pdu_status")
+        assert sorted(answer.out.splitlines()) == ["sw1: default: off", "sw2: default: off"], answer
         wait_until(lambda: '"site"' in getattr(site.etcd.get(site.key("status/mgt2")), "value", ""),
                    "mgt2 to share that its confluent follows")
         site.serving()
         mgt2.agent.kill()
         answer = mgt1.tool("nodepower", "sw2", "pdu_on")
         assert (answer.out, pdu.state) == ("sw2: default: on\n", "on"), answer
+        answer = mgt1.tool("nodepower", "sw3", "pdu_off")
+        assert (answer.out, pdu.state) == ("sw3: a: off\n", "off"), answer
+        assert answer.rc and answer.err.startswith("sw3: Error: b: no answer from outlet 1 of pdu2"), answer
     # The simulated BMC has no bays, and confluent says so once it has logged in.
     for node in ("sw1", "sw2"):
         ours, theirs = (mgt1.tool("nodereseat", node, direct=direct) for direct in (False, True))

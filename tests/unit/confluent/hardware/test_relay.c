@@ -483,6 +483,112 @@ START_TEST(only_what_needs_the_nodes_manager_depends_on_it)
 }
 END_TEST
 
+#define SILENT(inlet, place, advice)                                                               \
+	"\"errorcode\":503,\"error\":\"" inlet ": no answer from outlet " place                    \
+	", which may be on or off: " advice "\""
+#define A_IS_OFF NODE("n4", "\"inlet_a\":\"off\"")
+
+/* n4 has its supply a at outlet 1 of n1. The program answers only for that. */
+static const struct {
+	const char *manager, *pdu, *outlet, *added;
+} second_supplies[] = {
+	{"mgt1", "n2", "2", SILENT("b", "2 of n2", "check that mgt1 can log in to that PDU")},
+	{"mgt1", "n5", "2", SILENT("b", "2 of n5", "check that mgt1 can log in to that PDU")},
+	{"", "n5", "2",
+		SILENT("b", "2 of n5",
+			"no member manages that PDU: choose one with nodeattrib n5 "
+			"collective.manager=MEMBER")},
+	{"mgt1", "n3", "2",
+		SILENT("b", "2 of n3",
+			"its manager offline is not active; root can bypass it: collective on "
+			"--here "
+			"COMMAND")},
+	{"mgt1", "typo", "2", SILENT("b", "2 of typo", "there is no such node")},
+	{"mgt1", "n1", "2", SILENT("b", "2 of n1", "check that mgt1 can log in to that PDU")},
+	{"mgt1", "n1", "1", "\"inlet_b\":\"off\""},
+	{"mgt1", "", "", NULL},
+};
+
+static struct client *switch_off(size_t row, const char *path)
+{
+	CLEANUP(freep) char *request = xasprintf(ASK("update", "%s", "{\"state\":\"off\"}"), path);
+	struct client *there;
+
+	fake_put("nodes/n3/collective.manager", "offline");
+	fake_put("nodes/n4/collective.manager", second_supplies[row].manager);
+	fake_put("nodes/n4/power.a.pdu", "n1");
+	fake_put("nodes/n4/power.a.outlet", "1");
+	fake_put("nodes/n4/power.b.pdu", second_supplies[row].pdu);
+	fake_put("nodes/n4/power.b.outlet", second_supplies[row].outlet);
+	client_send(&rig.client, request);
+	there = fake_program_accept();
+	free(client_receive(there));
+	return there;
+}
+
+START_TEST(each_outlet_has_a_state_or_an_error)
+{
+	struct client *there = switch_off((size_t)_i, "/noderange/n4/power/inlets/all");
+
+	client_send(there, A_IS_OFF);
+	client_send(there, DONE);
+	client_expect(&rig.client, A_IS_OFF);
+	if (second_supplies[_i].added) {
+		CLEANUP(freep) char *added = xasprintf(NODE("n4", "%s"), second_supplies[_i].added);
+
+		client_expect(&rig.client, added);
+	}
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
+START_TEST(an_outlet_has_its_error_without_a_noderange_too)
+{
+	struct client *there = switch_off(0, "/nodes/n4/power/inlets/all");
+
+	client_send(there, "{\"inlet_a\":\"off\"}");
+	client_send(there, DONE);
+	client_expect(&rig.client, "{\"inlet_a\":\"off\"}");
+	expect_start(
+		&rig.client, "{\"errorcode\":503,\"error\":\"b: no answer from outlet 2 of n2");
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
+START_TEST(only_the_inlet_that_was_asked_for_is_missed)
+{
+	struct client *there = switch_off(0, "/noderange/n4/power/inlets/inlet_a");
+
+	client_send(there, A_IS_OFF);
+	client_send(there, DONE);
+	client_expect(&rig.client, A_IS_OFF);
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
+START_TEST(a_program_that_ends_between_two_outlets_is_an_error_of_the_second)
+{
+	struct client *there = switch_off(0, "/noderange/n1,n4/power/inlets/all");
+
+	client_send(there, A_IS_OFF);
+	client_expect(&rig.client, A_IS_OFF);
+	shutdown(there->fd, SHUT_RDWR);
+	expect_start(&rig.client, "{\"databynode\":{\"n1\":{\"errorcode\":503,\"error\":\"mgt1: ");
+	expect_start(&rig.client, "{\"databynode\":{\"n4\":{\"errorcode\":503,\"error\":\"b: no ");
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
+START_TEST(an_error_of_a_node_stands_for_its_outlets)
+{
+	struct client *there = switch_off(0, "/noderange/n4/power/inlets/all");
+
+	shutdown(there->fd, SHUT_RDWR);
+	expect_start(&rig.client, "{\"databynode\":{\"n4\":{\"errorcode\":503,\"error\":\"mgt1: ");
+	client_expect(&rig.client, DONE);
+}
+END_TEST
+
 START_TEST(a_shell_needs_no_manager)
 {
 	const char *request = "{\"operation\":\"start\",\"path\":\"/nodes/n5/shell/sessions/a\"}";
@@ -521,6 +627,12 @@ static Suite *relay_suite(void)
 	tcase_add_test(tc, a_confluent_without_a_leader_does_not_blame_the_quorum);
 	tcase_add_loop_test(
 		tc, only_what_needs_the_nodes_manager_depends_on_it, 0, ARRAY_SIZE(routes));
+	tcase_add_loop_test(
+		tc, each_outlet_has_a_state_or_an_error, 0, ARRAY_SIZE(second_supplies));
+	tcase_add_test(tc, an_outlet_has_its_error_without_a_noderange_too);
+	tcase_add_test(tc, only_the_inlet_that_was_asked_for_is_missed);
+	tcase_add_test(tc, a_program_that_ends_between_two_outlets_is_an_error_of_the_second);
+	tcase_add_test(tc, an_error_of_a_node_stands_for_its_outlets);
 	tcase_add_test(tc, a_shell_needs_no_manager);
 	tcase_add_test(tc, an_image_to_import_is_passed_as_a_descriptor);
 	suite_add_tcase(suite, tc);
