@@ -5,7 +5,8 @@
  * process with a signal. Therefore the file has another name while it is read (STORE_FILE_LOADING): a
  * process that finds only that name knows that an earlier one ended while it read the file, removes the
  * file and reports -EBADMSG. A damaged file ends one process at most. A saved file, which a command passes
- * to a running agent, is read by a child process first.
+ * to a running agent, is read by a child process first. So is a file that lacks its last pages: it may be
+ * truncated, but also sound, because LMDB does not write pages that were freed in the transaction that added them.
  */
 #include "config.h"
 #include "store/store.h"
@@ -33,6 +34,7 @@ struct load {
 	MDB_txn *txn;
 	MDB_dbi dbi;
 	size_t left; /* bytes of the file that can still be records: a loop over damaged pages ends */
+	bool tried; /* a child process has survived reading the file, or this is that child */
 	struct store_sum sum;
 	store_kv_fn *fn;
 	void *arg;
@@ -112,23 +114,30 @@ static int store_load_records(struct load *load, struct err *err)
 
 /* ---- the file ---- */
 
-/* A truncated file is recognized before LMDB touches a page that is missing. */
-static int store_load_check_size(MDB_env *env, size_t size, struct err *err)
+static int store_load_trial(const char *path, const struct stat *st, struct err *err);
+
+/* Finds out whether pages that are in use are missing, before LMDB touches one in this process. */
+static int store_load_check_size(
+	const struct load *load, const char *path, const struct stat *st, struct err *err)
 {
+	const size_t size = (size_t)st->st_size;
 	MDB_envinfo info;
 	MDB_stat stat;
-	int rc = mdb_env_info(env, &info);
+	int rc = mdb_env_info(load->env, &info);
 
 	if (rc == 0)
-		rc = mdb_env_stat(env, &stat);
+		rc = mdb_env_stat(load->env, &stat);
 	if (rc)
 		return store_load_lmdb(rc, err);
-	if (info.me_last_pgno >= size / stat.ms_psize)
+	if (info.me_last_pgno < size / stat.ms_psize)
+		return 0;
+	if (size % stat.ms_psize)
 		return store_load_damaged(err, "truncated");
-	return 0;
+	return load->tried ? 0 : store_load_trial(path, st, err);
 }
 
-static int store_load_open(struct load *load, const char *path, size_t size, struct err *err)
+static int store_load_open(
+	struct load *load, const char *path, const struct stat *st, struct err *err)
 {
 	int rc = mdb_env_create(&load->env);
 
@@ -138,7 +147,7 @@ static int store_load_open(struct load *load, const char *path, size_t size, str
 		return err_errno(err, -rc, "cannot read %s", path);
 	if (rc)
 		return store_load_lmdb(rc, err);
-	rc = store_load_check_size(load->env, size, err);
+	rc = store_load_check_size(load, path, st, err);
 	if (rc == 0)
 		rc = store_load_lmdb(mdb_txn_begin(load->env, NULL, MDB_RDONLY, &load->txn), err);
 	if (rc == 0)
@@ -155,7 +164,7 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 	if (!S_ISREG(st->st_mode))
 		return err_set(err, -EBADMSG, "not a regular file");
 	load->left = (size_t)st->st_size;
-	rc = store_load_open(load, path, (size_t)st->st_size, err);
+	rc = store_load_open(load, path, st, err);
 	if (rc == 0)
 		rc = store_load_mark(load, collective_id, ret, &sum, err);
 	if (rc == 0)
@@ -220,7 +229,7 @@ static int store_skip_key(const struct store_kv *kv UNUSED, void *arg UNUSED)
 static int store_load_trial(const char *path, const struct stat *st, struct err *err)
 {
 	static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGABRT};
-	struct load load = {.fn = store_skip_key};
+	struct load load = {.tried = true, .fn = store_skip_key};
 	struct store_mark mark;
 	int status = 0;
 	pid_t pid = fork();
@@ -242,13 +251,13 @@ static int store_load_trial(const char *path, const struct stat *st, struct err 
 		if (errno != EINTR)
 			return err_errno(err, -errno, "cannot check the file");
 	}
-	return status ? store_load_damaged(err, "invalid page structure") : 0;
+	return status ? store_load_damaged(err, "truncated, or an invalid page structure") : 0;
 }
 
 int store_load_saved(int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err)
 {
 	CLEANUP(freep) char *path = xasprintf("/proc/self/fd/%d", fd);
-	struct load load = {.fn = fn, .arg = arg};
+	struct load load = {.tried = true, .fn = fn, .arg = arg};
 	struct stat st;
 	int rc;
 

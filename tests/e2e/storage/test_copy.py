@@ -196,6 +196,21 @@ def test_without_etcd_the_copy_is_readable_and_says_how_old_it_is(world):
     wait_until(mgt1.is_active, "it to be active")
 
 
+def test_the_copy_is_readable_after_many_nodes_came_and_went(world):
+    """LMDB then leaves free pages at the end of its file unwritten."""
+    (mgt1,) = world.collective(1)
+    mgt1.run("nodedefine", "stays")
+    mgt1.run("nodedefine", "n1-n1000")
+    mgt1.run("noderemove", "n1-n1000")
+    stored(mgt1, int(database(mgt1)["revision"]))
+    mgt1.kill()
+    mgt1.network("blackhole")
+    mgt1.start()
+    wait_until(lambda: database(mgt1)["keys"] or "damaged" in mgt1.text, "the copy")
+    assert "damaged" not in mgt1.text
+    assert mgt1.run("nodelist") == "stays\n"
+
+
 def test_after_a_compaction_everything_is_listed(world):
     (mgt1,) = world.collective(1)
     revision = fill(world, 20)

@@ -9,11 +9,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <lmdb.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -169,8 +171,79 @@ START_TEST(no_length_that_a_file_is_cut_to_goes_unnoticed)
 	size_t n = original.len / SUITE_STEP;
 
 	in_processes(n, truncate_file);
-	ck_assert_uint_eq(progress->refused + progress->died, n);
-	ck_assert_uint_eq(progress->whole, 0);
+	ck_assert_uint_eq(progress->refused, n);
+}
+END_TEST
+
+/* Publishes the table, and then adds and removes so many long keys in one transaction. */
+static void publish_with_passing_keys(size_t n)
+{
+	CLEANUP(buf_done) struct buf changes = BUF_INIT(1 << 24);
+	CLEANUP(store_closep) struct store *store = NULL;
+	char key[48], value[TEXT_ROOM] = "";
+	struct store_mark mark;
+
+	memset(value, 'x', sizeof(value) - 1);
+	ck_assert_int_eq(store_begin(&store, store_folder, &store_err), 0);
+	table_pack(&table, &changes);
+	/* The first transactions free the pages that the last one then has for its list of free pages. */
+	for (int round = 0; round < 5; round++) {
+		for (size_t i = 0; round == 4 && i < 2 * n; i++) {
+			snprintf(key, sizeof(key), "nodes/passing%zu/info.note", i % n);
+			if (i < n)
+				table_put(&table, &changes, key, value);
+			else
+				table_delete(&table, &changes, key);
+		}
+		mark = table_mark(&table);
+		ck_assert_int_eq(
+			store_apply(store, buf_cstr(&changes), changes.len, &mark, &store_err), 0);
+		buf_reset(&changes);
+	}
+}
+
+static bool file_lacks_last_page(void)
+{
+	CLEANUP(freep) char *path = store_path();
+	MDB_envinfo info;
+	struct stat st;
+	MDB_stat pages;
+	MDB_env *env;
+
+	ck_assert_int_eq(mdb_env_create(&env), 0);
+	ck_assert_int_eq(mdb_env_open(env, path, MDB_NOSUBDIR | MDB_RDONLY | MDB_NOLOCK, 0), 0);
+	ck_assert_int_eq(mdb_env_info(env, &info), 0);
+	ck_assert_int_eq(mdb_env_stat(env, &pages), 0);
+	mdb_env_close(env);
+	ck_assert_int_eq(stat(path, &st), 0);
+	return info.me_last_pgno >= (size_t)st.st_size / pages.ms_psize;
+}
+
+START_TEST(a_file_without_its_last_free_pages_is_sound)
+{
+	CLEANUP(freep) char *path = store_path();
+	struct store_mark mark;
+	size_t seen = 0;
+
+	for (size_t n = 1; n <= 40; n += 3) {
+		publish_with_passing_keys(n);
+		seen += file_lacks_last_page();
+		ck_assert_msg(reread(&table) == 0, "%zu keys: %s", n, store_err.text);
+
+		CLEANUP(closep) int saved = open(path, O_RDONLY | O_CLOEXEC);
+		ck_assert_int_eq(store_load_saved(saved, skip_key, NULL, &mark, &store_err), 0);
+	}
+	ck_assert_uint_gt(seen, 0);
+}
+END_TEST
+
+START_TEST(a_file_without_pages_that_are_in_use_is_truncated)
+{
+	const off_t page = sysconf(_SC_PAGESIZE);
+
+	ck_assert_int_eq(ftruncate(fd, 2 * page), 0);
+	ck_assert_int_eq(reread(&table), -EBADMSG);
+	ck_assert_ptr_nonnull(strstr(store_err.text, "the file is damaged: truncated"));
 }
 END_TEST
 
@@ -257,6 +330,8 @@ static Suite *damage_suite(void)
 	tcase_add_test(t, no_byte_of_a_file_can_change_unnoticed);
 	tcase_add_test(t, a_damaged_saved_file_ends_no_process);
 	tcase_add_test(t, no_length_that_a_file_is_cut_to_goes_unnoticed);
+	tcase_add_test(t, a_file_without_its_last_free_pages_is_sound);
+	tcase_add_test(t, a_file_without_pages_that_are_in_use_is_truncated);
 	tcase_add_test(t, a_file_that_ends_the_process_is_removed_by_the_next_one);
 	tcase_add_test(t, no_bit_of_the_mark_can_change_unnoticed);
 	tcase_add_test(t, no_key_can_be_lost_doubled_or_exchanged);
