@@ -218,7 +218,8 @@ def test_targets_are_where_their_nodes_are_managed(world, run):
     needs(prometheus="prometheus", jq="jq")
     mgt1, mgt2 = world.collective(2)
     for agent in (mgt1, mgt2):
-        program = shipped(agent, "prometheus", PROMETHEUS_FILE=f"{agent.home}/targets.json")
+        program = shipped(agent, "prometheus", PROMETHEUS_FILE=f"{agent.home}/targets.json",
+                          PROMETHEUS_ATTRIBUTES=".")
         hook(agent, program, "started", "manager-gained", "manager-lost")
     port, exporter = free_port(), free_port()
     run("prometheus", "prometheus", f"--web.listen-address=127.0.0.1:{port}",
@@ -254,12 +255,11 @@ def test_targets_are_where_their_nodes_are_managed(world, run):
         assert len(json.load(f)) == 2
 
 
-def test_addresses_of_targets(pair):
+def test_addresses_and_labels_of_targets(pair):
     mgt1, _ = pair
     needs(jq="jq")
     file = f"{mgt1.home}/made/targets.json"
-    program = shipped(mgt1, "prometheus", PROMETHEUS_FILE=file, PROMETHEUS_PORT="9101",
-                      PROMETHEUS_ATTRIBUTES="^location")
+    program = shipped(mgt1, "prometheus", PROMETHEUS_FILE=file, PROMETHEUS_PORT="9101")
 
     def made():
         done = by_hand(program)
@@ -273,10 +273,11 @@ def test_addresses_of_targets(pair):
                 "t5": "[fe80::1]:9200", "t6": "[fe80::1]:9101", "t7": "t7.ib:9200"}
     given = {"t2": "10.0.0.1/8", "t3": "10.0.0.1:9200", "t4": "fe80::1/64", "t5": "[fe80::1]:9200",
              "t6": "[fe80::1]", "t7": "{node}.ib:9200"}
-    mgt1.run("nodedefine", "t1-t7", "collective.manager=mgt1", "location.u=4", "info.note=x")
+    mgt1.run("nodedefine", "t1-t7", "collective.manager=mgt1", "location.u=4", "info.note=x", "type=server",
+             "custom.type=x", "custom.location.x=x", "deployment.sealedapikey=x", "net.hwaddr=02:00:00:00:00:{n1:02d}")
     for node, address in given.items():
         mgt1.run("nodeattrib", node, "custom.prometheus_address=" + address)
     assert {t["labels"]["node"]: t["targets"] for t in made()} == {n: [a] for n, a in expected.items()}
-    assert made()[0]["labels"] == {"node": "t1", "location_u": "4"}
+    assert made()[0]["labels"] == {"node": "t1", "groups": "everything", "type": "server", "location_u": "4"}
     mgt1.run("noderemove", "t1-t7")
     assert made() == []
