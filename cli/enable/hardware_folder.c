@@ -16,6 +16,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/writes.h"
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_files.h"
 #include "cli/enable/hardware_settings.h"
@@ -499,14 +500,22 @@ int hardware_folder_dump(
 	return rc;
 }
 
-/* The certificate is removed first and put in place last, so it never belongs to another key. */
+/* The certificate is removed first and put in place last, so it never belongs to another key. The site may have
+ * put one of the two files there, so that one is archived. */
 static int folder_place_certificate(
 	const struct hardware_folder *f, const char *name UNUSED, struct err *err)
 {
 	static const char *const names[] = {CONFLUENT_KEY, CONFLUENT_CERTIFICATE};
 	CLEANUP(freep) char *certificate = file_join(f->path, CONFLUENT_CERTIFICATE);
-	int rc = file_remove(certificate, err);
+	CLEANUP(freep) char *key = file_join(f->path, CONFLUENT_KEY);
+	CLEANUP(freep) char *archive = file_join(f->path, "replaced");
+	CLEANUP(writes_freep) struct writes *before = writes_new();
+	int rc;
 
+	writes_archive(before, key, archive, NULL);
+	writes_archive(before, certificate, archive, NULL);
+	writes_remove(before, certificate);
+	rc = writes_carry_out(before, err);
 	for (size_t i = 0; i < ARRAY_SIZE(names) && rc == 0; i++) {
 		CLEANUP(freep) char *path = file_join(f->path, names[i]);
 		CLEANUP(freep) char *made = xasprintf("%s.made", path);

@@ -28,6 +28,10 @@ void writes_replace(
 /* See file_replace_for_folder(). */
 void writes_replace_for_folder(
 	struct writes *writes, const char *path, const void *data, size_t len, mode_t mode);
+/* Copies the file into the folder, before another change replaces it. Its name there ends with a hash of its contents, so no
+ * copy replaces another. Does nothing if the file is missing, or has the contents `except`, which may be NULL. */
+void writes_archive(
+	struct writes *writes, const char *path, const char *folder, const char *except);
 void writes_rename(struct writes *writes, const char *from, const char *to);
 void writes_remove(struct writes *writes, const char *path);
 

@@ -183,8 +183,9 @@ static void founding_finish(struct founding *f, int rc, const char *why)
 
 static void founding_make_certificate(struct founding *f, certmaker_done_fn *done)
 {
-	const struct certmaker_config config = certmaker_config_of(f->rt, &f->addresses);
+	struct certmaker_config config = certmaker_config_of(f->rt, &f->addresses);
 
+	config.provisional = f->made_certificate;
 	f->maker = certmaker_new(&config, done, f);
 }
 

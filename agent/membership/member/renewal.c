@@ -17,6 +17,7 @@
 #define CHECK_PERIOD (3600 * USEC_PER_SEC)
 #define SOON	     (60 * USEC_PER_SEC)
 #define DAY	     (86400 * USEC_PER_SEC)
+#define ARCHIVED     " is kept in " CERTMAKER_ARCHIVE
 
 struct renewal {
 	struct renewal_config config;
@@ -60,9 +61,10 @@ static bool renewal_is_due(const struct renewal *r, usec_t now, const char **ret
 	if (!id->certificate && !(*r->config.member && member_active(*r->config.member)))
 		return false;
 	if (!id->certificate)
-		*ret_why = "no certificate matched the key";
+		*ret_why = "no certificate matched the key; any other" ARCHIVED;
 	else if (cert_check_issuer(id->certificate, id->bundle->ca_certificate, NULL) < 0)
-		*ret_why = "it was not issued by the collective's CA";
+		*ret_why = "it was not issued by the collective's CA, as a member's must be; "
+			   "it" ARCHIVED;
 	else if (cert_renewal_due(id->facts, now))
 		*ret_why = now < id->facts->not_before
 				   ? "it was not valid yet: the clock was ahead when it was issued"

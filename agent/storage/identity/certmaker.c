@@ -70,6 +70,19 @@ static int certmaker_issue(const struct certmaker_config *config, const struct p
 				config->now, ret_pem, err);
 }
 
+/* Returns the present certificate if it can't be the site's own; else NULL. */
+static const char *certmaker_disposable(const struct certmaker_config *config)
+{
+	const struct identity *id = config->identity;
+
+	if (config->provisional)
+		return id->certificate;
+	if (id->certificate && id->bundle &&
+		cert_check_issuer(id->certificate, id->bundle->ca_certificate, NULL) == 0)
+		return id->certificate;
+	return NULL;
+}
+
 /* Makes the certificate and, if needed, the key. *ret gets the file changes for them. */
 static int certmaker_prepare(struct certmaker *maker, const struct certmaker_config *config,
 	struct writes **ret, struct err *err)
@@ -77,6 +90,7 @@ static int certmaker_prepare(struct certmaker *maker, const struct certmaker_con
 	const struct identity *id = config->identity;
 	CLEANUP(freep) char *key_path = file_join(config->config_dir, INSTALL_KEY);
 	CLEANUP(freep) char *path = file_join(config->config_dir, INSTALL_CERTIFICATE);
+	CLEANUP(freep) char *archive = file_join(config->config_dir, CERTMAKER_ARCHIVE);
 	CLEANUP(secret_freep) char *pem = NULL;
 	int rc = 0;
 
@@ -95,6 +109,9 @@ static int certmaker_prepare(struct certmaker *maker, const struct certmaker_con
 		return rc;
 	*ret = writes_new();
 	writes_folder(*ret, config->config_dir, 0755);
+	writes_archive(*ret, path, archive, certmaker_disposable(config));
+	if (pem)
+		writes_archive(*ret, key_path, archive, NULL);
 	writes_replace(*ret, path, maker->certificate, strlen(maker->certificate), 0644);
 	if (pem)
 		writes_replace(*ret, key_path, pem, strlen(pem), 0600);

@@ -2,6 +2,8 @@
  * struct certmaker: makes a certificate for this server, and a key if there is none or a new one is
  * requested. The identity gets them when both are on disk; after a failure it is unchanged. A
  * member never gets a new key, because the registry identifies it by its key.
+ *
+ * A replaced file may be the site's own, so it is archived, unless the collective has issued it.
  */
 #ifndef IDENTITY_CERTMAKER_H
 #define IDENTITY_CERTMAKER_H
@@ -10,6 +12,9 @@
 
 #include "base/err.h"
 #include "base/usec.h"
+
+/* The archive, below the configuration folder. */
+#define CERTMAKER_ARCHIVE "cfg/replaced"
 
 struct address_list;
 struct certmaker;
@@ -21,7 +26,8 @@ struct certmaker_config {
 	struct worker *worker;
 	struct identity *identity; /* updated before done is called */
 	const char *config_dir;
-	bool new_key;		      /* replace an existing key; not for a member */
+	bool new_key; /* replace an existing key; not for a member */
+	bool provisional; /* the caller has just had the present certificate made, so it needs no copy */
 	const char *const *addresses; /* to be named in the certificate, too */
 	size_t address_count;
 	usec_t now; /* CLOCK_REALTIME */

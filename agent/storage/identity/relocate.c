@@ -17,6 +17,7 @@
 #include "base/owner.h"
 #include "base/text.h"
 #include "base/textfile.h"
+#include "identity/certmaker.h"
 #include "identity/install.h"
 #include "trust/bundle.h"
 
@@ -47,6 +48,7 @@ static const struct {
 	{"cfg/joining", ENTRY_PRIVATE},
 	{"cfg/joined", ENTRY_PRIVATE},
 	{"cfg/before-join-*", ENTRY_PRIVATE},
+	{CERTMAKER_ARCHIVE, ENTRY_PRIVATE},
 	{"nodes-before-join-*", ENTRY_PRIVATE},
 	{HOOKS, ENTRY_HOOKS},
 };

@@ -1,7 +1,9 @@
 """Certificates: issued, renewed in time, replaced when they are not the collective's."""
 
 import base64
+import glob
 import os
+import pathlib
 import subprocess
 import time
 
@@ -56,6 +58,10 @@ def run(argv):
     assert done.returncode == 0, done.stderr
 
 
+def archived(agent):
+    return [pathlib.Path(path).read_bytes() for path in glob.glob(agent.path("cfg/replaced/*"))]
+
+
 def test_a_certificate_is_renewed_at_two_thirds_of_its_life_and_not_before(world, tmp_path):
     mgt1 = world.collective(1)[0]
     day, now = 86400, time.time()
@@ -73,6 +79,7 @@ def test_a_certificate_is_renewed_at_two_thirds_of_its_life_and_not_before(world
     mgt1.start()
     wait_until(lambda: mgt1.raw_show(True)["certificate"]["not_after"] > now + 300 * day, "a new certificate")
     assert "two thirds" in mgt1.text
+    assert archived(mgt1) == [], "the collective's own need no copy"
     token = mgt1.invite("mgt2")
     assert world.agent("mgt2").join(mgt1, token).rc == 0, "joiners are served with the new one"
 
@@ -83,8 +90,10 @@ def test_a_certificate_that_is_not_the_collectives_is_replaced(world):
     mgt1.term()
     run(["openssl", "req", "-x509", "-key", mgt1.path("privkey.pem"), "-days", "30",
          "-subj", "/CN=mgt1", "-out", mgt1.path("srvcert.pem")])
+    own = pathlib.Path(mgt1.path("srvcert.pem")).read_bytes()
     mgt1.start()
     wait_until(lambda: "not issued by the collective's CA" in mgt1.text, "the reason in the log")
+    assert archived(mgt1) == [own] and "is kept in cfg/replaced" in mgt1.text
     assert mgt1.raw_show(True)["certificate"]["not_after"] > time.time() + 300 * 86400
 
 

@@ -2,6 +2,7 @@
 #include "tests/unit/storage/identity/test_identity.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -53,6 +54,52 @@ START_TEST(an_identity_is_made_and_read_again)
 	ck_assert_int_eq(chmod(key_path, 0644), 0);
 	ck_assert_int_eq(identity_load(&id, folder, "mgt1", &warning, &err), -EACCES);
 	ck_assert_ptr_nonnull(strstr(err.text, "chmod 600"));
+	test_folder_remove(folder);
+}
+END_TEST
+
+static const struct {
+	bool new_key, provisional;
+	const char *put; /* over the certificate, while the agent runs */
+	size_t copies;
+} replacements[] = {
+	{.copies = 1},
+	{.new_key = true, .copies = 2},
+	{.provisional = true, .copies = 0},
+	{.provisional = true, .put = "the site's own\n", .copies = 1},
+};
+
+START_TEST(what_may_be_the_sites_own_is_archived)
+{
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *warning = NULL;
+	CLEANUP(freep) char *path = file_join(folder, INSTALL_CERTIFICATE);
+	CLEANUP(freep) char *pattern = file_join(folder, CERTMAKER_ARCHIVE "/*");
+	CLEANUP(buf_done) struct buf before = BUF_INIT(CERT_PEM_MAX);
+	CLEANUP(buf_done) struct buf copy = BUF_INIT(CERT_PEM_MAX);
+	const char *put = replacements[_i].put;
+	struct certmaker_config config = {.config_dir = folder,
+		.new_key = replacements[_i].new_key,
+		.provisional = replacements[_i].provisional,
+		.now = TEST_NOW};
+	glob_t found = {0};
+
+	ck_assert_int_eq(identity_load(&config.identity, folder, "mgt1", &warning, NULL), 0);
+	ck_assert_int_eq(make_certificate(config.identity, folder), 0);
+	if (put)
+		ck_assert_int_eq(file_replace(path, put, strlen(put), 0644, NULL), 0);
+	ck_assert_int_eq(file_read(path, &before, NULL), 0);
+	ck_assert_int_eq(certmaker_run(&config, NULL), 0);
+	(void)glob(pattern, 0, NULL, &found);
+	ck_assert_uint_eq(found.gl_pathc, replacements[_i].copies);
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		ck_assert_int_eq(file_check_secret(found.gl_pathv[i], NULL), 0);
+	if (found.gl_pathc) {
+		ck_assert_int_eq(file_read(found.gl_pathv[found.gl_pathc - 1], &copy, NULL), 0);
+		ck_assert_str_eq(buf_cstr(&copy), buf_cstr(&before));
+	}
+	globfree(&found);
+	identity_free(config.identity);
 	test_folder_remove(folder);
 }
 END_TEST
@@ -291,6 +338,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("files");
 
 	tcase_add_test(t, an_identity_is_made_and_read_again);
+	tcase_add_loop_test(t, what_may_be_the_sites_own_is_archived, 0, ARRAY_SIZE(replacements));
 	tcase_add_test(t, a_bundle_that_cannot_be_read_is_not_missing);
 	tcase_add_test(t, a_founding_is_taken_up_again);
 	tcase_add_loop_test(t, a_new_key_and_certificate_count_when_both_are_on_disk, 0, 2);
