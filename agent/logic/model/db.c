@@ -265,6 +265,7 @@ static bool db_number_assign(struct db *db, struct db_numbers *numbers, struct d
 		object->number = numbers->end++;
 	}
 	numbers->at[object->number] = object;
+	object->numbered = numbers->gone;
 	object->exists = true;
 	db->n_orphans -= object->n_items;
 	return true;

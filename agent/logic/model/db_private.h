@@ -60,6 +60,7 @@ struct db_object {
 	uint32_t n_items, room;
 	uint32_t number; /* while it exists */
 	bool exists;
+	uint64_t numbered; /* db_numbers.gone when it got its number */
 };
 
 struct db_group {

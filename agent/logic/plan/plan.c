@@ -25,6 +25,8 @@
 
 /* Jobs without a change that one call of plan_next() may skip; this takes a millisecond or two. */
 #define LOOKS_MAX 4096
+/* Keys that one call of plan_measure() looks at: about as many as a transaction has. */
+#define MEASURED_MAX 256
 
 struct plan *plan_alloc(const struct plan_kind *kind)
 {
@@ -185,6 +187,46 @@ int plan_rehearse(struct plan *plan, const struct db *db, struct job *job, struc
 	return rc < 0 ? rc : ops;
 }
 
+size_t plan_rehearse_space(struct plan *plan, const struct db *db, struct job *job)
+{
+	CLEANUP(unit_freep) struct unit *unit = NULL;
+	struct err err = {""};
+	size_t space = 0;
+
+	if (plan_make_unit(plan, db, job, &unit, &err) != WORK_UNIT)
+		return 0;
+	for (size_t i = 0; i < unit->view.n_ops; i++) {
+		const struct plan_op *op = &unit->view.ops[i];
+
+		if (op->kind == PLAN_PUT)
+			space += strlen(op->key) + op->len + PLAN_KEY_OVERHEAD;
+	}
+	return space;
+}
+
+bool plan_measure(struct plan *plan, const struct db *db)
+{
+	size_t keys = 0;
+
+	while (plan->kind->space && plan->measured < plan->n_jobs) {
+		size_t space;
+
+		if (keys >= MEASURED_MAX)
+			return true;
+		space = plan->kind->space(plan, db, &plan->jobs[plan->measured++]);
+		plan->space += space;
+		keys += 1 + MAX(plan->n_requests, space / PLAN_KEY_OVERHEAD);
+	}
+	return false;
+}
+
+size_t plan_space_needed(const struct plan *plan)
+{
+	if (plan->ended || !plan->space)
+		return 0;
+	return plan->space - plan->space / plan->n_jobs * plan->cursor;
+}
+
 /* Makes the unit of a job. False: there is nothing to write, or the job has failed. */
 static bool plan_work(
 	struct plan *plan, const struct db *db, struct job *job, struct plan_unit **ret)
@@ -313,13 +355,19 @@ bool plan_unit_stores(const struct plan *plan, const struct plan_unit *unit)
 	return false;
 }
 
-bool plan_is_bulk(const struct plan *plan, const struct db *db)
+size_t plan_reach(const struct plan *plan, const struct db *db)
 {
+	size_t nodes = MAX(plan->n_jobs, plan->range.n);
 	uint32_t group;
 
-	return plan->n_jobs > PLAN_BULK ||
-	       (db && plan->about_group && db_group_find(db, plan->group, &group) &&
-		       bitset_count(db_group_members(db, group)) > PLAN_BULK);
+	if (db && plan->about_group && db_group_find(db, plan->group, &group))
+		return MAX(nodes, bitset_count(db_group_members(db, group)));
+	return nodes;
+}
+
+bool plan_is_bulk(const struct plan *plan, const struct db *db)
+{
+	return plan_reach(plan, db) > PLAN_BULK;
 }
 
 void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all)
@@ -370,6 +418,17 @@ void plan_pieces_free(struct plan_pieces *pieces)
 	free(pieces);
 }
 
+void plan_pieces_set_admit(struct plan_pieces *pieces, plan_admit_fn *admit, void *arg)
+{
+	pieces->admit = admit;
+	pieces->admit_arg = arg;
+}
+
+bool plan_pieces_admit(const struct plan_pieces *pieces, size_t nodes)
+{
+	return !pieces || !pieces->admit || pieces->admit(nodes, pieces->admit_arg);
+}
+
 struct plan *plan_resume(struct plan_pieces *pieces)
 {
 	return pieces ? TAKE(pieces->plan) : NULL;
@@ -388,6 +447,10 @@ size_t plan_piece_end(const struct plan *plan, size_t cost)
 int plan_make(struct plan **ret, struct plan *plan, const struct db *db, struct plan_pieces *pieces,
 	struct err *err)
 {
+	if (!plan_pieces_admit(pieces, plan_reach(plan, db))) {
+		plan_free(plan);
+		return -EBUSY;
+	}
 	while (*plan->make) {
 		int rc = (*plan->make)(plan, db, err);
 
@@ -484,11 +547,14 @@ int plan_add_nodes(struct plan *plan, const struct db *db, struct plan_pieces *p
 	if (rc < 0)
 		return err_set(
 			err, -ENOENT, "Target not found - Invalid Noderange: %s", inner.text);
-	n = db_sorted(db, &nodes, &sorted);
+	n = bitset_count(&nodes);
 	if (n > PLAN_OBJECTS_MAX)
 		return err_set(err, -EINVAL,
 			"Bad Request - %zu nodes in one request, at most %zu are accepted", n,
 			PLAN_OBJECTS_MAX);
+	if (!plan_pieces_admit(pieces, n))
+		return -EBUSY;
+	n = db_sorted(db, &nodes, &sorted);
 	for (size_t i = 0; i < n; i++)
 		(void)plan_add_job(plan, db_node_name(db, sorted[i]));
 	return 0;

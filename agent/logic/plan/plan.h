@@ -71,6 +71,10 @@ struct plan_change {
 struct plan_pieces;
 struct plan_pieces *plan_pieces_new(void);
 void plan_pieces_free(struct plan_pieces *pieces); /* NULL is fine */
+/* admit is asked, with the number of nodes, before a plan keeps them from one piece to the next. If it returns false, the
+ * functions below fail with -EBUSY and no text; free the pieces then. */
+typedef bool plan_admit_fn(size_t nodes, void *arg);
+void plan_pieces_set_admit(struct plan_pieces *pieces, plan_admit_fn *admit, void *arg);
 
 /* Changes existing nodes. The noderange must not be empty. */
 int plan_new_node_set(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
@@ -192,6 +196,11 @@ struct plan_unit {
 /* False: the unit only deletes, or is a step of a deletion. */
 bool plan_unit_stores(const struct plan *plan, const struct plan_unit *unit);
 
+/* Adds up the least space that the plan needs in etcd. Call it before plan_next(), until it returns false. */
+bool plan_measure(struct plan *plan, const struct db *db);
+/* The bytes of that space for the nodes and groups that the plan has not worked on yet. */
+size_t plan_space_needed(const struct plan *plan);
+
 /* The caller assigns the numbers of new nodes (id.index): plan_wants_numbers() returns how many
  * this plan still needs, and plan_give_numbers() passes the first of them. plan_next() returns
  * PLAN_WAIT until then. */
@@ -227,7 +236,9 @@ struct plan_outcome {
 	const char *why;  /* reason of the first failure; NULL: all were applied */
 };
 void plan_outcome(const struct plan *plan, struct plan_outcome *ret);
-/* True: it changes more than PLAN_BULK nodes, directly or through a group. db may be NULL. */
+/* The number of nodes that it changes, directly or through a group. db may be NULL. */
+size_t plan_reach(const struct plan *plan, const struct db *db);
+/* True: that is more than PLAN_BULK. */
 bool plan_is_bulk(const struct plan *plan, const struct db *db);
 #define PLAN_BULK 16
 /* How many nodes and groups the plan has worked on, of those that it knows by now. Takes constant time. */

@@ -212,8 +212,10 @@ static bool plan_group_advance(struct plan *plan, const struct db *db UNUSED)
 	return true;
 }
 
-static const struct plan_kind group_set_kind = {
-	.done = "changed", .work = plan_group_work, .advance = plan_group_advance};
+static const struct plan_kind group_set_kind = {.done = "changed",
+	.work = plan_group_work,
+	.advance = plan_group_advance,
+	.space = plan_rehearse_space};
 static const struct plan_kind group_create_kind = {
 	.done = "created", .work = plan_group_work, .advance = plan_group_advance};
 

@@ -25,6 +25,8 @@
 #define FIRST_DENSE_JOB 256
 /* Attributes that one piece rehearses; this takes some milliseconds. */
 #define REHEARSED_MAX 4096
+/* About so many new names are listed by a piece of an expansion. */
+#define EXPANDED_PER_PIECE 32768
 
 /* The state while the unit of one node is made. */
 struct node_change {
@@ -272,8 +274,10 @@ static int plan_node_work(
 	return err_set(err, -ENOENT, "node %s no longer exists", job->object);
 }
 
-static const struct plan_kind node_set_kind = {.done = "changed", .work = plan_node_work};
-static const struct plan_kind node_create_kind = {.done = "created", .work = plan_node_work};
+static const struct plan_kind node_set_kind = {
+	.done = "changed", .work = plan_node_work, .space = plan_rehearse_space};
+static const struct plan_kind node_create_kind = {
+	.done = "created", .work = plan_node_work, .space = plan_rehearse_space};
 
 /* True when the effect of the request depends on the node. */
 static bool plan_depends_on_node(const struct plan *plan)
@@ -394,7 +398,7 @@ static int plan_node_expand(
 	int rc = noderange_expand_piece(pieces ? pieces->noderange : NULL, text, ret, err);
 
 	if (rc == -EAGAIN)
-		return rc;
+		return plan_pieces_admit(pieces, EXPANDED_PER_PIECE) ? -EAGAIN : -EBUSY;
 	if (rc < 0) {
 		/* for a single name, report what is wrong with the name */
 		if (!strpbrk(text, " \t,-:+[]()@~=<>"))
@@ -579,7 +583,8 @@ int plan_node_rename_work(struct plan *plan UNUSED, const struct db *db, struct 
 	return WORK_UNIT;
 }
 
-static const struct plan_kind node_rename_kind = {.done = "renamed", .work = plan_node_rename_work};
+static const struct plan_kind node_rename_kind = {
+	.done = "renamed", .work = plan_node_rename_work, .space = plan_rehearse_space};
 
 /* ---- new names ---- */
 

@@ -167,6 +167,8 @@ struct plan_kind {
 	 * next stage and returns true, or returns false at the end. NULL: there is one stage
 	 * only. */
 	bool (*advance)(struct plan *plan, const struct db *db);
+	/* The bytes that the job will store, for plan_measure(). NULL: they are not measured. */
+	size_t (*space)(struct plan *plan, const struct db *db, struct job *job);
 	/* How many jobs without a change one call of plan_next() may skip; 0: the default. */
 	unsigned looks;
 	bool deletes; /* what it stores serves a deletion */
@@ -179,6 +181,8 @@ typedef int plan_make_fn(struct plan *plan, const struct db *db, struct err *err
 struct plan_pieces {
 	struct noderange_progress *noderange;
 	struct plan *plan; /* not complete yet */
+	plan_admit_fn *admit;
+	void *admit_arg;
 };
 
 struct backup;
@@ -195,7 +199,8 @@ struct plan {
 	size_t n_found;		      /* their number, if not all names are kept */
 	struct job *jobs;
 	size_t n_jobs;
-	size_t cursor; /* index of the first job that was not tried yet */
+	size_t measured, space; /* of plan_measure(): jobs, and their bytes */
+	size_t cursor;		/* index of the first job that was not tried yet */
 	/* Queue of the jobs to be tried again, linked by job.next_retry: index + 1; 0: none. */
 	size_t first_retry, last_retry;
 	size_t in_flight; /* units that plan_next() has returned and that have no outcome yet */
@@ -248,6 +253,8 @@ struct plan *plan_alloc(const struct plan_kind *kind);
 struct plan *plan_resume(struct plan_pieces *pieces);
 int plan_make(struct plan **ret, struct plan *plan, const struct db *db, struct plan_pieces *pieces,
 	struct err *err);
+/* False: the plan may not keep so many nodes now; see plan_pieces_set_admit(). */
+bool plan_pieces_admit(const struct plan_pieces *pieces, size_t nodes);
 /* Index after the last job of the present piece. cost: of a job, in multiples of a look at a
  * node. */
 size_t plan_piece_end(const struct plan *plan, size_t cost);
@@ -260,6 +267,10 @@ void plan_redo(struct plan *plan, size_t job, int64_t not_before);
 /* Makes the unit of a job and drops it, to find errors before anything is written. Returns the number of its
  * operations. */
 int plan_rehearse(struct plan *plan, const struct db *db, struct job *job, struct err *err);
+/* As plan_kind.space, for a kind whose jobs can be rehearsed. */
+size_t plan_rehearse_space(struct plan *plan, const struct db *db, struct job *job);
+/* What etcd stores beside a key and its value, at least: the prefix, the revisions and the entry in a page. */
+#define PLAN_KEY_OVERHEAD 48
 /* Marks a job as failed; none of its units may be in flight. */
 void plan_fail(struct plan *plan, struct job *job, const char *why);
 /* Prepends "Bad Request - " to the error. Returns -EINVAL. */
