@@ -645,7 +645,7 @@ static bool names_missing(const void *arg UNUSED, const char *name UNUSED)
 	return true;
 }
 
-bool noderange_each_name_piece(struct noderange_progress *progress, const char *text, size_t max,
+static int names_evaluate(struct noderange_progress *progress, const char *text, size_t max,
 	noderange_name_fn *fn, void *arg)
 {
 	const struct asked asked = {.fn = fn, .arg = arg};
@@ -661,10 +661,16 @@ bool noderange_each_name_piece(struct noderange_progress *progress, const char *
 	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
 
 	/* errors in the text are reported where the noderange is used */
-	return noderange_evaluate(&source, text, &set, NULL) == -EAGAIN;
+	return noderange_evaluate(&source, text, &set, NULL);
 }
 
-void noderange_each_name(const char *text, size_t max, noderange_name_fn *fn, void *arg)
+bool noderange_each_name_piece(struct noderange_progress *progress, const char *text, size_t max,
+	noderange_name_fn *fn, void *arg)
 {
-	(void)noderange_each_name_piece(NULL, text, max, fn, arg);
+	return names_evaluate(progress, text, max, fn, arg) == -EAGAIN;
+}
+
+bool noderange_each_name(const char *text, size_t max, noderange_name_fn *fn, void *arg)
+{
+	return names_evaluate(NULL, text, max, fn, arg) == 0;
 }

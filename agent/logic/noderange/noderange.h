@@ -69,9 +69,9 @@ int noderange_evaluate(const struct noderange_source *source, const char *text, 
 bool noderange_lacks_operand(const char *text, struct err *err) MUST_CHECK;
 
 /* Calls fn with each name that the evaluation of the text would look up among nodes and groups, at most max. Groups are
- * not followed. */
+ * not followed. False: names may be missing, because there are more or the text is invalid. */
 typedef void noderange_name_fn(const char *name, void *arg);
-void noderange_each_name(const char *text, size_t max, noderange_name_fn *fn, void *arg);
+bool noderange_each_name(const char *text, size_t max, noderange_name_fn *fn, void *arg);
 /* The same in pieces. Returns true if it has to be called again. */
 bool noderange_each_name_piece(struct noderange_progress *progress, const char *text, size_t max,
 	noderange_name_fn *fn, void *arg);
