@@ -252,6 +252,7 @@ int verb_parse(const struct verb *verb, int argc, char **argv, struct call *ret,
 void call_done(struct call *call)
 {
 	secret_free(TAKE(call->secret));
+	secret_free(TAKE(call->unread));
 	free(TAKE(call->target));
 	json_free(TAKE(call->paused));
 	if (call->terminal)

@@ -78,6 +78,7 @@ struct call {
 	json *paused; /* the order that pauses automatic moves, from the last answer; NULL: none */
 	bool paused_printed; /* the user was told so */
 	FILE *in, *out, *err;
+	char *unread;	 /* lines of `in` that no question has taken yet; owned by the call */
 	FILE *terminal;	 /* see ask_terminal(); owned by the call */
 	bool unanswered; /* nobody has answered a question, and the error was printed */
 };
