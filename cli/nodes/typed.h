@@ -2,7 +2,7 @@
  * Detects noderanges that the shell has replaced by the name of a file.
  *
  * If there is a file dn2, the shell replaces dn[22-23] without quotes by dn2, and the command would change another
- * node. The aliases of the shell's profile (etc/profile) put what was typed into two environment variables. The
+ * node. The shell's profile (etc/profile) puts what was typed into two environment variables. The
  * argument is refused if it comes from a pattern there, or may come from an unquoted variable. At a prompt it is also
  * refused if the line does not have it, as confluent's programs do: the pattern may be hidden in a function.
  */

@@ -123,6 +123,16 @@ def test_a_glob_is_refused_after_a_line_that_has_the_name(tmp_path):
         assert "the shell expanded n[21-33]" in server.type(f"ls n3\n{line}"), line
 
 
+@pytest.mark.parametrize("confluent", [False, True])
+def test_behind_an_alias_that_ends_with_a_blank_the_command_is_as_typed(tmp_path, confluent):
+    """Bash expands aliases in the word after it."""
+    server = Server(tmp_path, "bash", confluent)
+    server.write("usr/bin/sudo", '#!/bin/sh\nprintf "<%s>" "$@"\n')
+    said = server.type("alias sudo='sudo '\nsudo nodeattrib n1 bmc\nsudo collective status\nnodeattrib n[21-33]")
+    assert "<nodeattrib><n1><bmc>" in said and "<collective><status>" in said and said.count("<") == 5, said
+    assert REFUSED in said
+
+
 @pytest.mark.needs("man")
 @pytest.mark.parametrize("shell", SHELLS)
 @pytest.mark.parametrize("again", ["", "source ./confluent_env\n"])
