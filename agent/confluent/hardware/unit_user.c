@@ -38,6 +38,16 @@ static char *read_user(const char *path)
 	return user;
 }
 
+/* True: a later folder has a drop-in of the same name, which replaces this one even if it is empty or a link to /dev/null. */
+static bool dropin_is_replaced(const glob_t *found, size_t index)
+{
+	for (size_t i = index + 1; i < found->gl_pathc; i++) {
+		if (text_eq(basename(found->gl_pathv[i]), basename(found->gl_pathv[index])))
+			return true;
+	}
+	return false;
+}
+
 /* Drop-ins apply in the order of their names, whatever their folders are. */
 static void apply_dropins(const char *root, const char *unit, char **user)
 {
@@ -50,7 +60,7 @@ static void apply_dropins(const char *root, const char *unit, char **user)
 		const char *name = strrchr(found.gl_pathv[i], '/');
 		CLEANUP(freep) char *value = read_user(found.gl_pathv[i]);
 
-		if (value && strcmp(name, last) >= 0) {
+		if (value && strcmp(name, last) > 0 && !dropin_is_replaced(&found, i)) {
 			free(*user);
 			*user = TAKE(value);
 			last = name;

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <pwd.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -59,12 +60,36 @@ START_TEST(later_files_override_earlier_ones)
 }
 END_TEST
 
+/* NULL is a link to /dev/null. */
+static const char *const replacements[] = {NULL, "", "[Service]\nNice=1\n"};
+
+START_TEST(a_replaced_dropin_decides_nothing)
+{
+	root = test_folder_new();
+	CLEANUP(freep) char *mask = file_join(root, "etc/systemd/system/a.service.d/b.conf");
+
+	put("/usr/lib", "a.service", "[Service]\n");
+	put("/usr/lib", "a.service.d/b.conf", "[Service]\nUser=no-such-user\n");
+	ck_assert_int_eq(find(), -ENOENT);
+	put("/etc", "a.service.d/b.conf", replacements[_i] ? replacements[_i] : "");
+	if (!replacements[_i]) {
+		ck_assert_int_eq(unlink(mask), 0);
+		ck_assert_int_eq(symlink("/dev/null", mask), 0);
+	}
+	ck_assert_int_eq(find(), 0);
+	put("/usr/lib", "a.service.d/a.conf", "[Service]\nUser=no-such-user\n");
+	ck_assert_int_eq(find(), -ENOENT);
+	test_folder_remove(root);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("unit_user");
 	TCase *t = tcase_create("unit_user");
 
 	tcase_add_test(t, later_files_override_earlier_ones);
+	tcase_add_loop_test(t, a_replaced_dropin_decides_nothing, 0, ARRAY_SIZE(replacements));
 	suite_add_tcase(s, t);
 	return s;
 }
