@@ -3,7 +3,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -20,7 +19,6 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "identity/floating.h"
-#include "io/net.h"
 
 #define DUMP_PART_MAX 32768 /* the kernel sends no more at once */
 
@@ -115,15 +113,16 @@ static void mark_virtual(struct local_address *all, size_t n)
 {
 	struct floating floating;
 
-	floating_read(&floating, FLOATING_CONF);
+	floating_read_active(&floating);
 	for (size_t i = 0; i < n; i++) {
 		if (floating_has(&floating, all[i].text))
 			all[i].tenure = TENURE_VIRTUAL;
 	}
 }
 
-/* Reads the usable addresses from the kernel, because getifaddrs() omits their flags. The caller frees *ret. */
-static size_t local_addresses(struct local_address **ret)
+/* Reads the usable addresses of all interfaces from the kernel's table; getifaddrs() would omit their flags. The caller frees
+ * *ret. */
+static size_t kernel_addresses(int fd, struct local_address **ret)
 {
 	const struct {
 		struct nlmsghdr head;
@@ -132,8 +131,7 @@ static size_t local_addresses(struct local_address **ret)
 			     .nlmsg_type = RTM_GETADDR,
 			     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
 	CLEANUP(freep) struct nlmsghdr *part = xmalloc(DUMP_PART_MAX);
-	CLEANUP(closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-	bool more = fd >= 0 && send(fd, &request, sizeof(request), 0) > 0;
+	bool more = send(fd, &request, sizeof(request), 0) > 0;
 	int len;
 	size_t n = 0;
 
@@ -145,10 +143,27 @@ static size_t local_addresses(struct local_address **ret)
 				break;
 			*ret = xrealloc(*ret, n + 1, sizeof(**ret));
 			local_address_parse(*ret + n, m);
-			if (*(*ret)[n].text && (*ret)[n].tenure != TENURE_UNUSABLE &&
-				local_address_find_place(*ret + n, fd))
+			if (*(*ret)[n].text && (*ret)[n].tenure != TENURE_UNUSABLE)
 				n++;
 		}
+	}
+	return n;
+}
+
+static int netlink_open(void)
+{
+	return socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+}
+
+/* Reads those addresses that may lead to other servers. The caller frees *ret. */
+static size_t local_addresses(struct local_address **ret)
+{
+	CLEANUP(closep) int fd = netlink_open();
+	size_t all = fd < 0 ? 0 : kernel_addresses(fd, ret), n = 0;
+
+	for (size_t i = 0; i < all; i++) {
+		if (local_address_find_place(*ret + i, fd))
+			(*ret)[n++] = (*ret)[i];
 	}
 	mark_virtual(*ret, n);
 	return n;
@@ -412,30 +427,41 @@ void address_list_done(struct address_list *list)
 	memset(list, 0, sizeof(*list));
 }
 
+/* Returns 1 if an interface has the address, 0 if none has, and a negative errno for a name or if the kernel can't be asked. A
+ * trial with bind() would succeed for a broadcast address, and with ip_nonlocal_bind for any. */
+static int address_look_up(const char *address)
+{
+	const int family = strchr(address, ':') ? AF_INET6 : AF_INET;
+	unsigned char bytes[sizeof(struct in6_addr)] = {0};
+	CLEANUP(freep) struct local_address *all = NULL;
+	CLEANUP(closep) int fd = netlink_open();
+	size_t n;
+
+	if (fd < 0)
+		return -errno;
+	if (inet_pton(family, address, bytes) != 1)
+		return -EINVAL;
+	n = kernel_addresses(fd, &all);
+	for (const struct local_address *a = all; n--; a++) {
+		/* The loopback interface has its whole network. */
+		bool whole = text_starts(a->text, "127.");
+
+		if (a->info.ifa_family != family)
+			continue;
+		if (whole ? network_contains(a, bytes) : !memcmp(a->bytes, bytes, sizeof(bytes)))
+			return 1;
+	}
+	return 0;
+}
+
 bool address_is_here(const char *address)
 {
-	char text[INET6_ADDRSTRLEN];
-	struct ifaddrs *all = NULL;
-	bool found = false;
-
-	if (getifaddrs(&all) < 0)
-		return false;
-	for (const struct ifaddrs *ifa = all; ifa && !found; ifa = ifa->ifa_next) {
-		const struct sockaddr *sa = ifa->ifa_addr;
-
-		found = sa && (sa->sa_family == AF_INET || sa->sa_family == AF_INET6) &&
-			address_text(sa, text) && text_eq(text, address);
-	}
-	freeifaddrs(all);
-	return found;
+	return address_look_up(address) > 0;
 }
 
 bool address_is_foreign(const char *address)
 {
-	const int rc = address ? net_try_bind(address, 0) : 0;
-
-	/* EINVAL: it is link-local, and so needs an interface */
-	return rc == -EADDRNOTAVAIL || rc == -EAFNOSUPPORT || rc == -EINVAL;
+	return address && address_look_up(address) == 0;
 }
 
 int address_foreign_error(const char *address, const char *server, struct err *err)

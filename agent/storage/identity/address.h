@@ -65,7 +65,7 @@ char *address_lasting(const char *address);
 bool address_lacks_route(const char *address);
 /* True: an interface has this address, also if the list is too short for it. */
 bool address_is_here(const char *address);
-/* True: no program can listen at this address here. False for NULL and for names. */
+/* True: no interface has this address, or etcd can't use it, as a link-local one of IPv6. False for NULL and for names. */
 bool address_is_foreign(const char *address);
 /* Sets the error for such a member.address on that server, with the remedy. */
 int address_foreign_error(const char *address, const char *server, struct err *err);

@@ -174,16 +174,17 @@ def test_etcd_takes_no_address_that_a_server_has_only_for_a_while(new_site, own,
     assert [listens_at(server) for server in servers] == lasting
 
 
-def test_a_join_at_addresses_of_keepalived_leaves_the_members_at_their_fixed_ones(new_site):
+@pytest.mark.parametrize("enabled, network", [(True, "10.89.0."), (False, "10.88.0.")], ids=["enabled", "leftover"])
+def test_a_join_at_addresses_of_keepalived_leaves_the_members_at_their_fixed_ones(new_site, enabled, network):
     site = new_site(network=Namespaces(), confluent=None)
     servers = mgt1, mgt2 = pair(site)
     add_network(servers, "10.88.0.{}/24", "10.89.0.{}/24")
     for server in servers:
-        mount = mount_configuration(server, "10.88.0.1/24", "10.88.0.2/24")
+        mount = mount_configuration(server, "10.88.0.1/24", "10.88.0.2/24", enabled=enabled)
         server.enter = [*server.enter, "unshare", "--mount", "sh", "-c", f'{mount} && exec "$@"', "sh"]
     join(site, mgt1.start(), mgt2.start(), "10.88.0.1")
-    assert [listens_at(server) for server in servers] == ["10.89.0.1", "10.89.0.2"]
-    assert "10.88." not in mgt1.collective("status").out
+    assert [listens_at(server) for server in servers] == [network + "1", network + "2"]
+    assert set(re.findall(r"10\.8\d\.0\.", mgt1.collective("status").out)) <= {network}
 
 
 @pytest.mark.takes(40)
@@ -222,6 +223,8 @@ def test_an_address_that_etcd_cannot_use_is_refused_before_it_is_used(new_site):
     site = new_site(network=Namespaces(), confluent=None)
     servers = mgt1, mgt2 = pair(site)
     add_network(servers, "fe80::{}/64")
+    # That is usual beside keepalived, and lets a program bind to any address.
+    on(mgt2, "sh", "-c", "echo 1 | tee /proc/sys/net/ipv4/ip_nonlocal_bind /proc/sys/net/ipv6/ip_nonlocal_bind")
     token = mgt1.start().invite("mgt2")
     assert "link-local" in error_of(mgt2.start(), "[fe80::1%second]", token)
     assert "needs its interface" in error_of(mgt2, "[fe80::1]", token)

@@ -1,6 +1,8 @@
 """The files by which an agent knows keepalived's addresses, and the addresses of the guide's recipe."""
 
+import os
 import pathlib
+import stat
 import tempfile
 
 
@@ -19,9 +21,9 @@ def for_server(server, line):
     return line.replace("eth0", "lan")
 
 
-def mount_configuration(agent, *addresses, script="/bin/true", named=""):
+def mount_configuration(agent, *addresses, script="/bin/true", named="", enabled=True):
     """Returns the shell command that shows them in a mount namespace of the agent. `umount /etc` ends that.
-    named: the address that the web server gives to nodes."""
+    named: the address that the web server gives to nodes. enabled: keepalived starts at boot."""
     folder = pathlib.Path(tempfile.mkdtemp(dir=agent.home))
     folder.chmod(0o755)
     configuration = [f"script {script}", "virtual_ipaddress {", *addresses, "}"]
@@ -30,4 +32,9 @@ def mount_configuration(agent, *addresses, script="/bin/true", named=""):
                        "systemd/system/multi-user.target.wants/keepalived.service": ""}.items():
         (folder / name).parent.mkdir(parents=True)
         (folder / name).write_text(text)
+    if not enabled:
+        # This is how an overlay hides a file, which the host may have, too.
+        link = folder / "systemd/system/multi-user.target.wants/keepalived.service"
+        link.unlink()
+        os.mknod(link, stat.S_IFCHR)
     return f"mount -n -t overlay -o lowerdir={folder}:/etc overlay /etc"

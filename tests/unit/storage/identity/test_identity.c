@@ -263,9 +263,29 @@ START_TEST(a_host_has_an_address)
 	ck_assert_uint_ge(list.n, 1);
 	ck_assert(list.guessed);
 	address_list_done(&list);
-	ck_assert(address_is_here("127.0.0.1"));
-	/* one for documentation, which no host has */
-	ck_assert(!address_is_here("203.0.113.1"));
+}
+END_TEST
+
+static const struct {
+	const char *address;
+	bool here, foreign;
+} places[] = {
+	{"127.0.0.1", .here = true},
+	{"127.0.3.4", .here = true},
+	/* These two are for documentation, so no host has them. */
+	{"203.0.113.1", .foreign = true},
+	{"2001:db8::1", .foreign = true},
+	{"fe80::1", .foreign = true},
+	/* A program can bind to these. */
+	{"255.255.255.255", .foreign = true},
+	{"224.0.0.18", .foreign = true},
+	{"mgt1.example"},
+};
+
+START_TEST(the_kernels_table_says_which_addresses_are_here)
+{
+	ck_assert_int_eq(address_is_here(places[_i].address), places[_i].here);
+	ck_assert_int_eq(address_is_foreign(places[_i].address), places[_i].foreign);
 }
 END_TEST
 
@@ -343,6 +363,8 @@ static Suite *suite(void)
 	tcase_add_test(t, a_founding_is_taken_up_again);
 	tcase_add_loop_test(t, a_new_key_and_certificate_count_when_both_are_on_disk, 0, 2);
 	tcase_add_test(t, a_host_has_an_address);
+	tcase_add_loop_test(
+		t, the_kernels_table_says_which_addresses_are_here, 0, ARRAY_SIZE(places));
 	tcase_add_loop_test(
 		t, a_database_of_confluent_is_left_alone, 0, (int)ARRAY_SIZE(databases));
 	tcase_add_test(t, blanks_around_the_name_are_no_part_of_it);
