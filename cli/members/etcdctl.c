@@ -108,6 +108,20 @@ static void etcdctl_set_endpoints(const struct call *call, const json *access)
 	setenv("ETCDCTL_ENDPOINTS", buf_cstr(&urls), 1);
 }
 
+/* At a port without gRPC, etcdctl itself reports only a timeout. Without the agent that is a mere possibility, which scripts
+ * are spared. */
+static void etcdctl_print_note(const struct call *call, const json *access)
+{
+	if (etcdctl_given(call, "--endpoints"))
+		return;
+	if (*answer_text(access, "note"))
+		output_line(call->err, "note: %s", answer_text(access, "note"));
+	else if (answer_is_set(access, "external") && isatty(STDERR_FILENO))
+		output_line(call->err,
+			"note: the endpoints are from the configuration; if etcd has "
+			"--listen-client-http-urls, name its client URLs with --endpoints");
+}
+
 static int etcdctl_set_file(const char *variable, const char *pem, struct err *err)
 {
 	int fd = memfd_create("pem", MFD_CLOEXEC);
@@ -197,6 +211,7 @@ int run_etcdctl(struct call *call)
 	}
 	if (etcdctl_set_environment(call, access, &err) < 0)
 		return command_failed(call, err.text);
+	etcdctl_print_note(call, access);
 	words = xcalloc((size_t)call->count + 2, sizeof(*words));
 	words[0] = program;
 	memcpy(words + 1, call->args, (size_t)call->count * sizeof(*words));

@@ -8,6 +8,9 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "base/url.h"
+#include "etcd/health.h"
 #include "identity/identity.h"
 #include "member/etcdconf.h"
 
@@ -76,6 +79,52 @@ int etcd_access(json **ret, const struct conf *conf, const struct identity *id,
 	return 0;
 }
 
+/* Whoever can change etcd's member list must not get the password that way, so only the port may differ from an endpoint. */
+static bool access_trusts(const json *access, const char *listed)
+{
+	struct url wanted, known;
+	const json *it;
+
+	if (url_parse(&wanted, listed) < 0)
+		return false;
+	json_foreach (it, json_get(access, "endpoints")) {
+		if (url_parse(&known, json_text(it)) == 0 && known.tls == wanted.tls &&
+			text_eq(known.host, wanted.host))
+			return true;
+	}
+	return false;
+}
+
+void etcd_access_use_grpc(json *access, const struct etcd_health *health)
+{
+	static const bool order[] = {true, false};
+	CLEANUP(json_freep) json *urls = json_new_array();
+	CLEANUP(freep) char *note = NULL;
+	size_t n;
+	const struct etcd_seen *seen = etcd_health_members(health, &n);
+
+	if (!n || !etcd_health_has_grpc_ports(health))
+		return;
+	for (size_t k = 0; k < ARRAY_SIZE(order); k++) {
+		for (size_t i = 0; i < n; i++) {
+			if (seen[i].answers == order[k] && !seen[i].listed.learner &&
+				access_trusts(access, seen[i].listed.client))
+				json_add_str(urls, seen[i].listed.client);
+		}
+	}
+	if (json_count(urls)) {
+		json_remove(access, "endpoints");
+		json_set(access, "endpoints", TAKE(urls));
+		return;
+	}
+	note = xasprintf(
+		"etcd serves gRPC, which etcdctl needs, on other ports than its gateway, and "
+		"advertises other hosts than those in etcd.endpoints: add an option such as "
+		"--endpoints %s",
+		seen->listed.client);
+	json_set_str(access, "note", note);
+}
+
 static int access_load(json **ret, const struct conf *conf, struct err *err)
 {
 	CLEANUP(identity_freep) struct identity *id = NULL;
@@ -88,7 +137,11 @@ static int access_load(json **ret, const struct conf *conf, struct err *err)
 		return err_set(err, -EACCES, "no permission to read %s: run this command as root",
 			conf->paths.config_dir);
 	rc = identity_load(&id, conf->paths.config_dir, conf->member.name, &warning, err);
-	return rc < 0 ? rc : etcd_access(ret, conf, id, NULL, err);
+	if (rc == 0)
+		rc = etcd_access(ret, conf, id, NULL, err);
+	if (rc == 0 && !(id->bundle && id->bundle->own_etcd))
+		json_set_bool(*ret, "external", true);
+	return rc;
 }
 
 int etcd_access_print(const struct conf *conf)

@@ -11,13 +11,16 @@
 
 struct conf;
 struct etcd;
+struct etcd_health;
 struct identity;
 
 /* client: the member's, which knows which endpoints work; NULL: there is none. json_wipe() *ret.
  * -ENOENT: this server has no database. */
 int etcd_access(json **ret, const struct conf *conf, const struct identity *id,
 	const struct etcd *client, struct err *err) MUST_CHECK;
-/* The same from this server's files, on standard output. Returns the exit status. */
+/* If etcd serves gRPC on other ports than its gateway, replaces the endpoints by those, or else adds a note that names them. */
+void etcd_access_use_grpc(json *access, const struct etcd_health *health);
+/* etcd_access() from this server's files, on standard output. Returns the exit status. */
 int etcd_access_print(const struct conf *conf);
 
 #endif

@@ -249,6 +249,15 @@ bool etcd_http_outdated(
 	return response->rc < 0 && !response->sent && files != etcd->files;
 }
 
+bool etcd_http_met_grpc(const struct endpoint *endpoint, const struct http_response *response)
+{
+	/* gRPC begins with a frame of HTTP/2, or closes the connection after a TLS handshake that has not chosen HTTP/2. Without
+	 * TLS, a closed connection may as well be that of a proxy before a dead server. */
+	if (response->rc == -ECONNRESET)
+		return response->sent && text_starts(endpoint->url, "https://");
+	return response->rc == -EIO && response->sent;
+}
+
 bool etcd_http_failed(const struct http_response *response, struct etcd_error *ret)
 {
 	if (response->rc == -EMSGSIZE)

@@ -164,6 +164,8 @@ bool etcd_http_outdated(
 	const struct etcd *etcd, const struct http_response *response, unsigned files);
 /* Returns false for a response with status 200; otherwise sets the error. */
 bool etcd_http_failed(const struct http_response *response, struct etcd_error *ret);
+/* True: the server is up, but speaks no HTTP/1.1 there, like a port of etcd that --listen-client-http-urls leaves to gRPC. */
+bool etcd_http_met_grpc(const struct endpoint *endpoint, const struct http_response *response);
 
 /* ---- session.c ---- */
 

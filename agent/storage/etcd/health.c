@@ -816,6 +816,15 @@ void etcd_health_free(struct etcd_health *h)
 	free(h);
 }
 
+bool etcd_health_has_grpc_ports(const struct etcd_health *h)
+{
+	for (size_t i = h->n_endpoints; i < h->n; i++) {
+		if (h->addresses[i]->result.only_grpc)
+			return true;
+	}
+	return false;
+}
+
 const struct etcd_seen *etcd_health_members(const struct etcd_health *h, size_t *ret_n)
 {
 	*ret_n = h->n_members;

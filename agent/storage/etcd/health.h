@@ -7,9 +7,9 @@
  *
  * External etcd. Each round reads the member list from an endpoint, or keeps the last one. Then it probes each endpoint and
  * each listed address (etcd/probe.h). A server stays unknown if no endpoint leads to it and its addresses cannot be judged from
- * here: another host's loopback address, a name that does not resolve, a certificate for another name. The connections
- * between the servers are read once a minute, on request, and while one is broken. An endpoint that may be a load balancer
- * is probed repeatedly, to find the servers behind it.
+ * here: another host's loopback address, a name that does not resolve, a certificate for another name, a port that is
+ * only for gRPC. The connections between the servers are read once a minute, on request, and while one is broken. An endpoint
+ * that may be a load balancer is probed repeatedly, to find the servers behind it.
  *
  * Built-in etcd. The list comes from the caller, or from etcd if a request wants that. Members come and go: a learner is never
  * reported as dead, and a member that was added has some minutes to start.
@@ -66,6 +66,8 @@ bool etcd_health_may_ask(const char *url, bool local);
 
 /* Valid until control returns to the loop, or the list changes. */
 const struct etcd_seen *etcd_health_members(const struct etcd_health *health, size_t *ret_n);
+/* True: in the last round, a listed address of an external etcd served only gRPC. Then the endpoints serve none. */
+bool etcd_health_has_grpc_ports(const struct etcd_health *health);
 /* When the round began that has given the present verdicts. 0: no round has ended. */
 usec_t etcd_health_polled_at(const struct etcd_health *health);
 /* Returns the row of a member of etcd. One that is not listed has a row with the verdict SERVER_UNKNOWN. */

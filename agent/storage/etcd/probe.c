@@ -275,6 +275,11 @@ static void probe_on_status(const struct http_response *response, void *arg)
 		probe_end(p);
 		return;
 	}
+	if (p->kind == ETCD_PROBE_LISTED && etcd_http_met_grpc(p->at, response)) {
+		p->result.only_grpc = true;
+		probe_end(p);
+		return;
+	}
 	if (response->rc < 0) {
 		secret_free(TAKE(p->at->token));
 		probe_fail(p, response->why);

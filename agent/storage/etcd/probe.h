@@ -23,7 +23,8 @@ enum etcd_probe_kind {
 struct etcd_probe_result {
 	struct server_sample sample;	  /* without the fields from the member list */
 	struct etcd_member_status status; /* all 0 unless the server has shown it */
-	struct err error;		  /* why it is silent; names the address */
+	bool only_grpc;	  /* a listed address has no gateway, so the sample says nothing */
+	struct err error; /* why it is silent; names the address */
 };
 
 /* done is called from the loop, once for each start that is not cancelled. It may free the probe. */

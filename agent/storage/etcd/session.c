@@ -97,6 +97,14 @@ static bool session_take_version(
 			response->why);
 		return false;
 	}
+	if (etcd_http_met_grpc(endpoint, response)) {
+		etcd_error_set(error, ETCD_ERROR_TRANSPORT,
+			"%s (if etcd has --listen-client-http-urls, this port is only for gRPC: "
+			"write "
+			"those URLs in etcd.endpoints)",
+			response->why);
+		return false;
+	}
 	if (etcd_http_failed(response, error))
 		return false;
 	if (etcd_decode_version(endpoint->version, response->body, response->len, &err) < 0) {
