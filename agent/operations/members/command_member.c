@@ -21,6 +21,7 @@
 #include "members/leaving.h"
 #include "command/order_change.h"
 #include "command/row_stream.h"
+#include "health/health.h"
 #include "identity/address.h"
 #include "identity/certmaker.h"
 #include "identity/identity.h"
@@ -165,13 +166,18 @@ void command_etcd_access(struct command *cmd, const json *message UNUSED)
 	struct err err = {""};
 	json *access;
 
-	if (member && member_removed(member))
+	if (member && member_removed(member)) {
 		command_fail(cmd, member_removed(member));
-	else if (etcd_access(&access, rt->conf, rt->identity, member ? member_etcd(member) : NULL,
-			 &err) < 0)
+		return;
+	}
+	if (etcd_access(&access, rt->conf, rt->identity, member ? member_etcd(member) : NULL,
+		    &err) < 0) {
 		command_fail(cmd, err.text);
-	else
-		command_reply(cmd, access);
+		return;
+	}
+	if (cmd->env->parts->health)
+		etcd_access_use_grpc(access, health_table(cmd->env->parts->health));
+	command_reply(cmd, access);
 }
 
 /* ---- delete ---- */
