@@ -15,6 +15,7 @@ agent_libagent_a_SOURCES += \
 	%D%/owner.c %D%/owner.h \
 	%D%/text.c %D%/text.h \
 	%D%/textfile.c %D%/textfile.h \
+	%D%/unit.c %D%/unit.h \
 	%D%/url.c %D%/url.h \
 	%D%/usec.h \
 	%D%/writes.c %D%/writes.h

@@ -6,11 +6,14 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/unit.h"
 #include "conf/conf.h"
 
+#define UFW_CONF_MAX ((size_t)64 << 10)
 /* No command comes near it. */
 #define COMMAND_MAX 4096
 #define NFT_RULE    "nft --echo 'insert rule inet filter input "
@@ -59,14 +62,30 @@ static void write_nftables(const struct opening *o, struct buf *b)
 		o->member, o->ports);
 }
 
-/* The first that is installed manages the firewall; nftables is there on every system. */
+static bool firewalld_is_off(void)
+{
+	return unit_is_unused("", "firewalld.service");
+}
+
+/* Its unit is enabled in any case. */
+static bool ufw_is_off(void)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(UFW_CONF_MAX);
+
+	return file_read("/etc/ufw/ufw.conf", &text, NULL) == 0 &&
+	       strstr(buf_cstr(&text), "\nENABLED=no");
+}
+
+/* The first that is installed and not switched off manages the firewall; nftables is there on every system. */
 static const struct {
 	const char *name, *file;
 	void (*write)(const struct opening *o, struct buf *b);
 	const char *end;
+	bool (*is_off)(void); /* NULL: never */
 } firewalls[] = {
-	{"firewalld", "/usr/bin/firewall-cmd", write_firewalld, " && firewall-cmd --reload"},
-	{"ufw", "/usr/sbin/ufw", write_ufw, ""},
+	{"firewalld", "/usr/bin/firewall-cmd", write_firewalld, " && firewall-cmd --reload",
+		firewalld_is_off},
+	{"ufw", "/usr/sbin/ufw", write_ufw, "", ufw_is_off},
 	{"nftables-sysconfig", "/etc/sysconfig/nftables.conf", write_nftables,
 		" >> /etc/sysconfig/nftables.conf"},
 	{"nftables", NULL, write_nftables, " >> /etc/nftables.conf"},
@@ -74,10 +93,14 @@ static const struct {
 
 const char *firewall_name(void)
 {
-	size_t i = 0;
+	size_t i;
 
-	while (firewalls[i].file && access(firewalls[i].file, F_OK) < 0)
-		i++;
+	for (i = 0; firewalls[i].file; i++) {
+		if (access(firewalls[i].file, F_OK) < 0)
+			continue;
+		if (!firewalls[i].is_off || !firewalls[i].is_off())
+			break;
+	}
 	return firewalls[i].name;
 }
 
