@@ -17,10 +17,6 @@ import pytest
 
 sys.path.insert(0, os.path.dirname(__file__))
 
-# Each worker imports all tests. Without byte code that takes it several seconds, and none may be written beside them.
-if os.environ.get("E2E_BYTECODE"):
-    sys.pycache_prefix, sys.dont_write_bytecode = os.environ["E2E_BYTECODE"], False
-
 from harness.base import admission, wait  # noqa: E402
 from harness.base.process import take_unplanned_ends  # noqa: E402
 from harness.base.required import missing  # noqa: E402

@@ -11,7 +11,11 @@ jobs=${E2E_JOBS:-10}
 if "$python" -c 'import xdist' >/dev/null 2>&1 && [ "$jobs" -gt 1 ]; then
 	set -- -n "$jobs" --dist loadgroup "$@"
 fi
-PYTHONDONTWRITEBYTECODE=1
-export PYTHONDONTWRITEBYTECODE
+# Each worker and each stand-in imports the harness. That is slow without byte code, and none may lie beside the source.
+if [ -n "${E2E_BYTECODE-}" ]; then
+	export PYTHONPYCACHEPREFIX="$E2E_BYTECODE"
+else
+	export PYTHONDONTWRITEBYTECODE=1
+fi
 cd "$here"
 exec "$python" -m pytest -p no:cacheprovider --rootdir "$here" -q "$@"
