@@ -45,10 +45,11 @@ int caller_poll(int fd, short events, usec_t timeout)
 {
 	/* Without events, only the loss of the other end is reported. */
 	struct pollfd fds[] = {
-		{.fd = caller_out}, {.fd = caller_err}, {.fd = fd, .events = events}};
-	const int rc = poll(fds, ARRAY_SIZE(fds), (int)(timeout / USEC_PER_MSEC) + 1);
+		{.fd = fd, .events = events}, {.fd = caller_out}, {.fd = caller_err}};
+	const int msec = (int)((timeout + USEC_PER_MSEC - 1) / USEC_PER_MSEC);
+	const int rc = poll(fds, ARRAY_SIZE(fds), msec);
 
-	if (fds[0].revents || fds[1].revents) {
+	if (fds[1].revents || fds[2].revents) {
 		raise(SIGPIPE);
 		/* The signal was blocked by the parent. */
 		_exit(128 + SIGPIPE);
