@@ -128,6 +128,9 @@ static void offline_advise_join(
 
 void decide_offline(const struct facts *f, enum finding_id id, struct findings *list)
 {
+	/* Nobody can register in an emptied etcd, and nobody is left to be deleted. */
+	if (f->erased)
+		return;
 	for (size_t i = 0; i < f->n_members; i++) {
 		const struct member_facts *m = &f->members[i];
 		const bool absent = f->quorum && text_eq(m->name, f->depends.absent.member);

@@ -166,6 +166,16 @@ static void registry_revoke(const struct registry_job *job, struct etcd_txn *txn
 	etcd_txn_delete(txn, ETCD_THEN, host);
 }
 
+/* A drain ends with the membership. A new member also ends one that an earlier release has left at a deletion. */
+static void registry_end_drain(const struct registry_job *job, struct etcd_txn *txn)
+{
+	CLEANUP(freep)
+	char *key = xasprintf("%s" KEY_DRAINS "%s", member_prefix(job->member), job->record.name);
+
+	if (!job->value || job->record_rev == 0)
+		etcd_txn_delete(txn, ETCD_THEN, key);
+}
+
 static void registry_add_history(const struct registry_job *job, struct etcd_txn *txn)
 {
 	CLEANUP(freep)
@@ -202,6 +212,7 @@ static struct etcd_txn *registry_build(void *arg)
 		etcd_txn_delete(txn, ETCD_THEN, job->record_key);
 	}
 	registry_revoke(job, txn);
+	registry_end_drain(job, txn);
 	registry_add_history(job, txn);
 	if (job->value && job->identity->bundle->own_etcd)
 		etcd_txn_delete(txn, ETCD_THEN, job->revoked_key);

@@ -1,6 +1,6 @@
 /*
- * join: member/joiner.h redeems the invitation and installs the bundle. Then the agent becomes a member and waits some
- * seconds until it is active, so that a `collective show` right after the join lists it.
+ * join: member/joiner.h redeems the invitation and installs the bundle. Then the agent becomes a member, and the join
+ * succeeds when it is active, so that a `collective show` right after the join lists it.
  *
  * A member without quorum first asks the named server for its bundle. If both are of one collective, and this one was only
  * off while the voters were replaced, it becomes active again without an invitation, and has no nodes of its own to lose.
@@ -35,7 +35,7 @@
 #include "peers/peers.h"
 #include "supervisor/installed.h"
 
-#define JOINED_LIMIT (8 * USEC_PER_SEC)
+#define JOINED_LIMIT (20 * USEC_PER_SEC) /* beyond member.ttl, for which a former lease may last */
 #define RETURN_LIMIT (20 * USEC_PER_SEC) /* from a later bundle until this member is active */
 #define SILENT_WAIT  (2 * USEC_PER_SEC)	 /* a longer one is reported */
 
@@ -152,12 +152,29 @@ static void join_warn_of_etcd(const struct command *cmd, json *warnings)
 		installed_trouble(etcd));
 }
 
+static void join_stays_offline(struct command *cmd)
+{
+	struct member *member = cmd->env->parts->member;
+	const char *why = member ? member_trouble(member) : NULL;
+	CLEANUP(freep)
+	char *text =
+		xasprintf("this server has joined as %s, but is offline%s%s; run collective status "
+			  "here for the remedy",
+			cmd->env->rt->identity->name, why ? ": " : "", why ? why : "");
+
+	join_failed(cmd, text);
+}
+
 static void join_ready(struct command *cmd, bool late)
 {
+	const struct member *member = cmd->env->parts->member;
 	json *reply, *warnings;
 
-	if (cmd->env->parts->member && !member_settled(cmd->env->parts->member) && !late)
+	if (!member || !member_active(member)) {
+		if (late || !member || member_refused(member) || member_removed(member))
+			join_stays_offline(cmd);
 		return;
+	}
 	reply = command_status_json("Success");
 	warnings = json_new_array();
 	if (join_of(cmd)->new_key)
@@ -206,7 +223,7 @@ static void join_on_joined(const struct joiner_result *result, void *arg)
 	log_info("join", "joined the collective %s as %s", env->rt->identity->bundle->id,
 		env->rt->identity->name);
 	join_waits("this server to become active", cmd);
-	command_wait(cmd, join_ready, JOINED_LIMIT);
+	command_wait(cmd, join_ready, usec_add(env->rt->conf->member.ttl, JOINED_LIMIT));
 }
 
 static void join_on_installing(void *arg)

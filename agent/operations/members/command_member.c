@@ -29,7 +29,6 @@
 #include "member/etcd_access.h"
 #include "member/member.h"
 #include "member/registry.h"
-#include "record/orders.h"
 
 #define ADOPT_LIMIT  (20 * USEC_PER_SEC)
 #define ADOPT_NOTES  (8 * USEC_PER_SEC)
@@ -220,11 +219,6 @@ static void delete_on_deleted(int rc, const char *why, int64_t revision, void *a
 	log_info("registry", "%s was deleted on request (revision %lld)", cmd->name,
 		(long long)revision);
 	status = xasprintf("Successfully deleted %s", cmd->name);
-	if (orders_drain(cmd->env->parts->orders, cmd->name))
-		command_note(d->warnings,
-			"the drain of %s remains in effect, even if it joins again; collective "
-			"undrain %s ends it",
-			cmd->name, cmd->name);
 	command_note(d->warnings,
 		"%s's disks still hold the collective key: wipe them, or "
 		"%srun collective rekey",

@@ -28,17 +28,15 @@ def test_what_a_deletion_and_a_new_key_leave_to_do(world):
     assert ",n[2:18:2] (11 nodes)" in mgt1.collective("nodes").out
 
     answer = mgt1.collective("delete", "mgt3")
-    assert answer.out == "Successfully deleted mgt3\n" and warnings(answer)[:4] == [
+    assert answer.out == "Successfully deleted mgt3\n" and warnings(answer)[:3] == [
         "the groups compute,spare still name mgt3 as a candidate, for 18 nodes. Unless it joins again, run: "
         "nodegroupattrib compute,spare collective.managercandidates='mgt[1:2]'",
         "2 nodes still name mgt3 as a candidate. Unless it joins again, run: "
         "nodeattrib 'n[19:20]' collective.managercandidates=mgt2",
         "mgt3 is still a candidate of 1 node, as a part of the group service. Unless it joins again, "
-        "remove it from there, or run: noderemove mgt3",
-        "the drain of mgt3 remains in effect, even if it joins again; collective undrain mgt3 ends it"], answer
+        "remove it from there, or run: noderemove mgt3"], answer
     for line in warnings(answer)[:3]:
         mgt1.run(*shlex.split(line.split("run: ")[1]))
-    assert mgt1.collective("undrain", "mgt3").rc == 0
     answer = mgt1.collective("candidates", "n1,n20,by-group")
     assert (answer.out, answer.err) == ("by-group: mgt1,mgt2\nn1: mgt1,mgt2\nn20: mgt2\n", "")
 
