@@ -49,17 +49,18 @@ const struct verb verbs[] = {
 	{
 		.name = "history",
 		.group = GROUP_DAILY,
-		.args = "[--changes [NODERANGE]]",
+		.args = "[NODERANGE]",
 		.max = 1,
 		.help = "Show who changed what, when and why",
+		.details = "With NODERANGE, show how those nodes got their managers, and who removed them.",
 		.options =
 			{
-				{0, "changes", .among = true,
+				{0, "changes",
 					.help = "Show changes to nodes, groups and users instead; with NODERANGE, only changes to those nodes"},
 				{'n', NULL, OPTION_VALUE, "N",
 					.help = "Show the latest N entries (default 50; 0: all)"},
 				{0, "member", OPTION_VALUE, "NAME", .help = "Show only entries that name this member"},
-				{0, "node", OPTION_VALUE, "NAME", .help = "Show only removals of this node, not its moves; with --changes, only changes to this node"},
+				{0, "node", OPTION_VALUE, "NAME", .help = "The same as a NODERANGE of one node"},
 				{0, "json", .help = "Print one line of JSON"},
 			},
 		.run = run_history,

@@ -1,6 +1,6 @@
 /*
- * collective history: prints one line for each entry, the oldest first. It applies the filters itself.
- * With --changes the agent does, because a noderange needs the database.
+ * collective history: prints one line for each entry, the oldest first. The agent selects the entries about nodes, because a
+ * noderange needs the database.
  *
  *     2026-11-22 07:50:36  rev  812  leader    mgt1 -> mgt2: the lease of mgt1 ended
  *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone
@@ -16,7 +16,6 @@
 #include "base/text.h"
 #include "cli/frame/client.h"
 #include "cli/frame/commands.h"
-#include "noderange/noderange.h"
 #include "wire/frame.h"
 #include "wire/history_sentence.h"
 
@@ -30,7 +29,8 @@ struct history_state {
 	struct err incomplete;
 	json *stale;
 	bool complete;
-	const char *member, *node; /* filters; NULL: none */
+	bool unnamed;	    /* some moves were recorded without their nodes */
+	const char *member; /* only the entries that name it are kept; NULL: all */
 };
 
 static void history_state_done(struct history_state *l)
@@ -58,25 +58,6 @@ static bool history_has_member(const json *entry, const char *member)
 			return true;
 	}
 	return false;
-}
-
-/* True: the noderange of the entry has the node, or leaves out names and so may have it. */
-static bool history_has_node(const json *entry, const char *node)
-{
-	const char *range = answer_text(entry, "noderange"), *at = strstr(range, node);
-	struct noderange_names names = {.n = 0};
-	bool found = strstr(range, ",...,") != NULL;
-
-	/* a name such as n1-n3 would be expanded */
-	for (; at && !found; at = strstr(at + 1, node))
-		found = (at == range || at[-1] == ',') && !text_is_digit(*node) &&
-			strchr(",", at[strlen(node)]);
-	if (found || !*range || noderange_expand(range, &names, NULL) < 0)
-		return found;
-	for (size_t i = 0; i < names.n && !found; i++)
-		found = text_eq(names.at[i], node);
-	noderange_names_done(&names);
-	return found;
 }
 
 /* Keeps the latest max entries; 0: all. */
@@ -125,8 +106,7 @@ static int history_on_frame(const json *frame, void *arg)
 	const json *it;
 
 	json_foreach (it, json_at(frame, "history")) {
-		if ((!l->member || history_has_member(it, l->member)) &&
-			(!l->node || history_has_node(it, l->node)))
+		if (!l->member || history_has_member(it, l->member))
 			json_add(l->list, json_clone(it));
 	}
 	json_foreach (it, json_at(frame, "earlier")) {
@@ -138,6 +118,7 @@ static int history_on_frame(const json *frame, void *arg)
 	err_set(&l->incomplete, 0, "%s", answer_text(frame, "incomplete"));
 	if (json_at(frame, "stale"))
 		l->stale = json_clone(json_at(frame, "stale"));
+	l->unnamed = answer_is_set(frame, "unnamed");
 	l->complete = json_is_array(json_at(frame, "history"));
 	return 1;
 }
@@ -193,36 +174,52 @@ static int history_print(struct call *call, struct history_state *l)
 	return CLI_OK;
 }
 
+/* max: the number of entries that are needed; 0: all. */
+static json *history_request(const struct call *call, const char *noderange, int64_t max)
+{
+	const char *member = call_option(call, "member");
+	json *request;
+
+	if (call_option(call, "changes")) {
+		request = command_request("changes");
+		json_set_str(request, "noderange", noderange);
+		json_set_str(request, "member", member);
+		json_set_bool(request, "earlier", true);
+		json_set_number(request, "max", max);
+		return request;
+	}
+	request = command_request(noderange ? "history_range" : "history");
+	if (noderange)
+		json_set_str(request, "noderange", noderange);
+	json_set_number(request, "max", member ? 0 : max);
+	return request;
+}
+
 int run_history(struct call *call)
 {
 	CLEANUP(history_state_done) struct history_state l = {.list = json_new_array()};
-	bool changes = call_option(call, "changes");
+	const char *member = call_option(call, "member"), *node = call_option(call, "node");
+	const char *limit = call_option(call, "n");
 	char shown[TEXT_PRINTABLE_MAX];
 	struct err err = {""};
 	json *request;
 	int64_t max = LATEST;
+	bool cut;
+	int status;
 
-	if (command_number(call, "-n", call_option(call, "n"), 0, LATEST_MAX, &max) != CLI_OK)
+	if (command_number(call, "-n", limit, 0, LATEST_MAX, &max) != CLI_OK)
 		return CLI_USAGE;
-	l.member = call_option(call, "member");
-	l.node = call_option(call, "node");
-	if (l.member && name_check(l.member, &err) < 0)
+	if (member && name_check(member, &err) < 0)
 		return command_usage(call, "--member: %s", err.text);
-	if (l.node && name_object_check(l.node, "node", &err) < 0)
+	if (node && name_object_check(node, "node", &err) < 0)
 		return command_usage(call, "--node: %s", err.text);
-	if (call->count && (!changes || l.node))
-		return command_usage(call,
-			"history: the noderange '%s' needs --changes and cannot be used with "
-			"--node",
+	if (call->count && node)
+		return command_usage(call, "history: the noderange '%s' cannot be used with --node",
 			text_printable(call->args[0], strlen(call->args[0]), shown));
-	request = command_request(changes ? "changes" : "history");
-	if (changes) {
-		json_set_str(request, "noderange", call->count ? call->args[0] : l.node);
-		json_set_str(request, "member", l.member);
-		json_set_bool(request, "earlier", true);
-		l.member = l.node = NULL;
-	}
-	json_set_number(request, "max", l.member || l.node ? 0 : max);
+	if (!call_option(call, "changes"))
+		l.member = member;
+	/* A further entry shows that the default has cut the list. */
+	request = history_request(call, call->count ? call->args[0] : node, limit ? max : max + 1);
 	if (command_collect(
 		    call, request, CLIENT_ANSWER_TIMEOUT, history_on_frame, &l, NULL, &err) < 0)
 		return command_failed(call, err.text);
@@ -231,8 +228,16 @@ int run_history(struct call *call)
 	if (*l.incomplete.text)
 		output_line(call->err, "Warning: earlier commands could not be read: %s",
 			l.incomplete.text);
+	if (l.unnamed)
+		output_line(call->err,
+			"Warning: moves by release 0.8.0 or earlier are left out, because "
+			"it did not record their nodes");
 	history_merge_earlier(&l);
-	if (changes || l.member || l.node)
-		history_keep_latest(&l, (size_t)max);
-	return history_print(call, &l);
+	cut = !limit && json_count(l.list) > LATEST;
+	history_keep_latest(&l, (size_t)max);
+	status = history_print(call, &l);
+	fflush(call->out);
+	if (cut)
+		output_line(call->err, "These are the latest %d entries; -n 0 shows all", LATEST);
+	return status;
 }

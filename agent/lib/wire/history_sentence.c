@@ -66,6 +66,17 @@ static void sentence_add_from_to(struct buf *b, const char *separator, const jso
 	sentence_add(b, *from ? " -> " : separator, "", sentence_field(row, "to"));
 }
 
+/* "n[1,3]: mgt2 -> mgt1; n2: mgt2 -> mgt3" */
+static void sentence_add_named_moves(struct buf *b, const json *moves)
+{
+	const json *it;
+
+	json_foreach (it, moves) {
+		sentence_add(b, "; ", "", sentence_field(it, "noderange"));
+		sentence_add_from_to(b, ": ", it);
+	}
+}
+
 /* "mgt2 -> mgt1 32, mgt3 31; mgt4 -> mgt1 5 nodes" */
 static void sentence_add_moves(struct buf *b, const json *moves)
 {
@@ -116,6 +127,15 @@ static void sentence_add_objects(struct buf *b, const json *entry)
 	sentence_add(b, ", ", "user group ", sentence_field(entry, "usergroups"));
 }
 
+/* The "what" of a restore names its objects itself. */
+static bool sentence_begins_with_objects(const json *entry)
+{
+	const char *kind = sentence_field(entry, "kind");
+
+	return text_eq(kind, "report-lost") ||
+	       (json_at(entry, "what") && !text_eq(kind, "restored"));
+}
+
 char *history_sentence(const json *entry)
 {
 	const char *kind = sentence_field(entry, "kind"), *phrase = sentence_phrase(kind);
@@ -124,9 +144,11 @@ char *history_sentence(const json *entry)
 	CLEANUP(buf_done) struct buf b = BUF_INIT(SENTENCE_MAX);
 	double nodes;
 
-	if (moves)
+	if (json_at(json_first(moves), "noderange"))
+		sentence_add_named_moves(&b, moves);
+	else if (moves)
 		sentence_add_moves(&b, moves);
-	else if (json_at(entry, "what") || text_eq(kind, "report-lost"))
+	else if (sentence_begins_with_objects(entry))
 		sentence_add_objects(&b, entry);
 	else if (json_at(entry, "nodes") && json_number(entry, "nodes", &nodes, NULL) == 0)
 		sentence_add_nodes(&b, entry, nodes);

@@ -13,6 +13,7 @@
 #include "config.h"
 #include "failover/executor.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,6 +44,7 @@
 #include "member/txn_fence.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "noderange/noderange.h"
 #include "plan/move.h"
 #include "plan/plan.h"
 #include "record/history.h"
@@ -50,6 +52,8 @@
 #include "write/writer_slot.h"
 
 #define EXECUTOR_CAUSES (PLANNER_BALANCED + 1)
+/* An entry of history ends when its noderanges have this many bytes, so that no transaction rewrites much. */
+#define ENTRY_NAMES_BYTES 4096
 
 /* How many nodes moved, by old and new manager. */
 struct executor_tally {
@@ -69,13 +73,29 @@ static inline bool executor_tally_repeats(const struct executor_tally *tally, si
 }
 
 /* An entry of history. While a plan is being carried out, each transaction of a slot rewrites its
- * entry with the new counts. The entry is part of the transaction, so what it says has happened. */
+ * entry with the further nodes. The entry is part of the transaction, so what it says has happened. */
 struct executor_entry {
 	char key[HISTORY_KEY_MAX]; /* "": the next transaction creates a new entry */
 	usec_t at;
-	struct executor_tally tally;
+	struct executor_tally tally; /* owns its noderanges */
+	size_t names_bytes;	     /* of these */
 	int64_t assigned; /* the latest revision at which one of the nodes got its manager or candidates */
 };
+
+static void executor_entry_clear(struct executor_entry *entry)
+{
+	for (size_t i = 0; i < entry->tally.n; i++)
+		free(entry->tally.at[i].noderange);
+	*entry = (struct executor_entry){};
+}
+
+static void executor_entry_copy(struct executor_entry *to, const struct executor_entry *from)
+{
+	executor_entry_clear(to);
+	*to = *from;
+	for (size_t i = 0; i < to->tally.n; i++)
+		to->tally.at[i].noderange = xstrdup_null(from->tally.at[i].noderange);
+}
 
 struct executor_slot {
 	struct failover_executor *executor;
@@ -86,6 +106,11 @@ struct executor_slot {
 	 * them. */
 	struct executor_entry written[EXECUTOR_CAUSES], sent[EXECUTOR_CAUSES];
 	size_t moves; /* in the transaction under way */
+	/* These moves, while the transaction is being built. */
+	struct {
+		const char *node;
+		const struct history_count *pair; /* in `sent` */
+	} moved[FAILOVER_BATCH_MAX];
 	int64_t left; /* how many moves the order to rebalance has left after this transaction; -1: it does not touch the order */
 };
 
@@ -311,7 +336,7 @@ static void executor_log_invalid(struct failover_executor *ex)
  * the move is made for. So once an order is given or withdrawn, no move can contradict it. Moves that the
  * copy no longer calls for are left out.
  *
- * It puts the manager of each node, and the entry of history that counts these nodes.
+ * It puts the manager of each node, and the entry of history that names these nodes.
  */
 
 /* How long it may take to build a transaction. */
@@ -322,7 +347,7 @@ static void executor_log_invalid(struct failover_executor *ex)
  * history for each cause. */
 #define MORE_COMPARES (WRITER_SLOT_COMPARES + 1)
 #define MORE_OPS      (WRITER_SLOT_OPS + 1 + EXECUTOR_CAUSES)
-#define MORE_BYTES    (WRITER_SLOT_BYTES + ((size_t)64 << 10))
+#define MORE_BYTES    (WRITER_SLOT_BYTES + ((size_t)128 << 10))
 
 /* The name of a manager for history; a text that is no valid name is not quoted. */
 static const char *executor_manager_label(const char *name)
@@ -450,7 +475,8 @@ static bool executor_still_wanted(const struct failover_executor *ex, const stru
 
 enum add_result { ADDED, SKIPPED, FULL };
 
-static bool executor_tally_add(
+/* Returns the pair. NULL: there are too many. */
+static const struct history_count *executor_tally_add(
 	struct executor_tally *tally, const char *from, const char *to, size_t nodes)
 {
 	struct history_count *pair = tally->at;
@@ -458,16 +484,16 @@ static bool executor_tally_add(
 	while (pair < &tally->at[tally->n] && !(text_eq(pair->from, from) && text_eq(pair->to, to)))
 		pair++;
 	if (pair == &tally->at[HISTORY_FROM_TO_MAX])
-		return false;
+		return NULL;
 	if (pair == &tally->at[tally->n]) {
 		tally->n++;
-		pair->nodes = 0;
+		*pair = (struct history_count){};
 		snprintf(pair->from, sizeof(pair->from), "%s", from);
 		snprintf(pair->to, sizeof(pair->to), "%s", to);
 	}
 	pair->nodes += nodes;
 	tally->nodes += nodes;
-	return true;
+	return pair;
 }
 
 static enum add_result executor_txn_add_move(struct failover_executor *ex,
@@ -481,6 +507,7 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 	CLEANUP(freep) char *key = NULL;
 	struct err err = {""};
 	int64_t assigned = slot->sent[move->cause].assigned;
+	const struct history_count *pair = NULL;
 	uint32_t node;
 	size_t bytes;
 
@@ -502,12 +529,17 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 		compares_merge_own(g, name);
 	key = xasprintf("%s" KEY_NODES "%s/" DB_MANAGER, g->prefix, name);
 	bytes = g->bytes + strlen(key) + strlen(to) + MORE_BYTES;
-	if (!etcd_txn_fits(g->txn, g->n - g->n_old + MORE_COMPARES, 1 + MORE_OPS, bytes) ||
-		!executor_tally_add(
-			&slot->sent[move->cause].tally, executor_manager_label(from), to, 1)) {
+	if (etcd_txn_fits(g->txn, g->n - g->n_old + MORE_COMPARES, 1 + MORE_OPS, bytes))
+		pair = executor_tally_add(
+			&slot->sent[move->cause].tally, executor_manager_label(from), to, 1);
+	if (!pair) {
 		compares_drop_new(g);
 		return FULL;
 	}
+	assert(slot->moves < FAILOVER_BATCH_MAX);
+	slot->moved[slot->moves].node = name;
+	slot->moved[slot->moves].pair = pair;
+	slot->moves++;
 	slot->sent[move->cause].assigned = assigned;
 	compares_commit_new(g);
 	etcd_txn_put(g->txn, ETCD_THEN, key, to, strlen(to), 0);
@@ -568,6 +600,28 @@ static const char *executor_actor_of(const struct failover_executor *ex,
 	return actor ? actor : "leader";
 }
 
+/* Appends the transaction's nodes of this pair to its noderange. The earlier ones are not folded again, so the cost of a
+ * transaction does not grow with the plan. */
+static void executor_entry_add_names(
+	struct executor_entry *entry, struct history_count *pair, const struct executor_slot *slot)
+{
+	const char *names[FAILOVER_BATCH_MAX];
+	CLEANUP(freep) char *earlier = NULL;
+	CLEANUP(freep) char *folded = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; i < slot->moves; i++) {
+		if (slot->moved[i].pair == pair)
+			names[n++] = slot->moved[i].node;
+	}
+	if (n == 0)
+		return;
+	folded = noderange_fold(names, n);
+	entry->names_bytes += strlen(folded) + 1;
+	earlier = pair->noderange;
+	pair->noderange = earlier ? xasprintf("%s,%s", earlier, folded) : TAKE(folded);
+}
+
 static void executor_txn_put_entry(const struct failover_executor *ex, struct executor_slot *slot,
 	struct etcd_txn *txn, enum planner_cause cause, int64_t fence)
 {
@@ -594,6 +648,8 @@ static void executor_txn_put_entry(const struct failover_executor *ex, struct ex
 		sent->at = clock_wall();
 		history_make_key(sent->key, sent->at, ex->env->rt->identity->name);
 	}
+	for (size_t i = 0; i < sent->tally.n; i++)
+		executor_entry_add_names(sent, &sent->tally.at[i], slot);
 	entry.at = sent->at;
 	snprintf(entry.key, sizeof(entry.key), "%s", sent->key);
 	snprintf(entry.by, sizeof(entry.by), "%s", ex->env->rt->identity->name);
@@ -652,17 +708,16 @@ static void executor_entry_end(struct executor_slot *slot, enum planner_cause ca
 	for (size_t i = 0; i < tally->n; i++)
 		(void)executor_tally_add(&slot->executor->plan.tally[cause], tally->at[i].from,
 			tally->at[i].to, tally->at[i].nodes);
-	*entry->key = '\0';
-	entry->tally.n = entry->tally.nodes = 0;
-	entry->assigned = 0;
+	executor_entry_clear(entry);
 }
 
 static void executor_begin_entries(struct executor_slot *slot)
 {
 	for (int i = 0; i < EXECUTOR_CAUSES; i++) {
-		if (slot->written[i].tally.n >= HISTORY_FROM_TO_MAX / 2)
+		if (slot->written[i].tally.n >= HISTORY_FROM_TO_MAX / 2 ||
+			slot->written[i].names_bytes >= ENTRY_NAMES_BYTES)
 			executor_entry_end(slot, (enum planner_cause)i);
-		slot->sent[i] = slot->written[i];
+		executor_entry_copy(&slot->sent[i], &slot->written[i]);
 	}
 	slot->moves = 0;
 	slot->left = -1;
@@ -703,7 +758,6 @@ static struct etcd_txn *executor_txn(struct failover_executor *ex, struct execut
 			result = executor_txn_add_move(ex, slot, g, db, move);
 		if (result == FULL)
 			break;
-		slot->moves += result == ADDED;
 		++*ret_n;
 	}
 	g->n_old = 0;
@@ -730,7 +784,7 @@ static void executor_txn_ended(struct executor_slot *slot, enum failover_end end
 
 	for (int i = 0; i < EXECUTOR_CAUSES; i++) {
 		if (end == FAILOVER_APPLIED)
-			slot->written[i] = slot->sent[i];
+			executor_entry_copy(&slot->written[i], &slot->sent[i]);
 		/* nobody knows whether that entry was written, so the next transaction begins its
 		 * own */
 		if (end == FAILOVER_UNKNOWN)
@@ -1212,6 +1266,15 @@ struct failover_executor *failover_executor_new(const struct failover_env *env)
 	return ex;
 }
 
+static void executor_slot_done(struct executor_slot *slot)
+{
+	writer_slot_free(slot->slot);
+	for (int i = 0; i < EXECUTOR_CAUSES; i++) {
+		executor_entry_clear(&slot->written[i]);
+		executor_entry_clear(&slot->sent[i]);
+	}
+}
+
 void failover_executor_free(struct failover_executor *ex)
 {
 	if (!ex)
@@ -1221,7 +1284,7 @@ void failover_executor_free(struct failover_executor *ex)
 	node_scan_free(ex->last);
 	outlook_free(ex->outlook);
 	for (unsigned i = 0; i < FAILOVER_SLOTS; i++)
-		writer_slot_free(ex->slots[i].slot);
+		executor_slot_done(&ex->slots[i]);
 	etcd_cancel(ex->order_call);
 	history_upkeep_free(ex->upkeep);
 	failover_free(ex->core);

@@ -36,7 +36,6 @@
 #include "model/keys.h"
 #include "noderange/noderange_list.h"
 #include "plan/plan.h"
-#include "plan/plan_objects.h"
 #include "plan/undo.h"
 #include "record/history.h"
 #include "record/history_archive.h"
@@ -269,16 +268,6 @@ static void undo_write_next(struct command *cmd)
 		undo_write(cmd, plan);
 }
 
-/* Returns NULL for an empty list. */
-static char *undo_fold(const struct noderange_list *list)
-{
-	CLEANUP(freep) const char **names = xcalloc(list->n + 1, sizeof(*names));
-
-	for (size_t i = 0; i < list->n; i++)
-		names[i] = noderange_list_name(list, i);
-	return list->n ? plan_fold(names, list->n, HISTORY_LIST_MAX) : NULL;
-}
-
 /* The entry names the objects of the command, with old and new names exchanged. */
 static void undo_make_entry(struct command *cmd)
 {
@@ -296,10 +285,10 @@ static void undo_make_entry(struct command *cmd)
 	lists[HISTORY_WHAT] = xasprintf("undo of %s", subject);
 	u->entry->continues = undo_first_run(cmd->env->parts->history, u->entry);
 	if (u->choice.range || u->restores) {
-		lists[HISTORY_USERS] = undo_fold(&u->users);
-		lists[HISTORY_USERGROUPS] = undo_fold(&u->usergroups);
-		lists[HISTORY_NODES] = undo_fold(&u->nodes);
-		lists[HISTORY_GROUPS] = undo_fold(&u->groups);
+		lists[HISTORY_USERS] = history_fold(&u->users);
+		lists[HISTORY_USERGROUPS] = history_fold(&u->usergroups);
+		lists[HISTORY_NODES] = history_fold(&u->nodes);
+		lists[HISTORY_GROUPS] = history_fold(&u->groups);
 		return;
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
@@ -311,7 +300,7 @@ static void undo_make_entry(struct command *cmd)
 	/* The members of a group inherit its change. Other nodes are named only if they change. */
 	if (!lists[HISTORY_GROUPS] && !lists[HISTORY_NEW_NODES] && u->nodes.n) {
 		free(lists[HISTORY_NODES]);
-		lists[HISTORY_NODES] = undo_fold(&u->nodes);
+		lists[HISTORY_NODES] = history_fold(&u->nodes);
 	}
 }
 

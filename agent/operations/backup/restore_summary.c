@@ -5,8 +5,10 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/db.h"
 #include "noderange/noderange_list.h"
 #include "plan/plan_objects.h"
+#include "record/history.h"
 
 #define TOPICS_MAX 1000
 /* The most bytes for the names in a line, and for its changes. Together they fit into a line of the log. */
@@ -22,6 +24,7 @@ struct topic {
 struct restore_summary {
 	struct noderange_list keys; /* gives the topics their numbers */
 	struct topic *topics;
+	struct noderange_list nodes, groups; /* of all topics, also of those that were too many */
 	size_t folded;
 	bool overflow;
 	json *lines;
@@ -44,6 +47,8 @@ void restore_summary_free(struct restore_summary *s)
 		noderange_list_done(&s->topics[i].names);
 	}
 	noderange_list_done(&s->keys);
+	noderange_list_done(&s->nodes);
+	noderange_list_done(&s->groups);
 	json_free(s->lines);
 	free(s->topics);
 	free(s);
@@ -69,12 +74,22 @@ static struct topic *summary_topic(struct restore_summary *s, const char *kind, 
 	return &s->topics[number];
 }
 
+/* Beyond PLAN_FOLDED_MAX names, the history's list is cut anyway. */
+static void summary_note(struct noderange_list *list, const char *name)
+{
+	uint32_t number;
+
+	if (list->n <= PLAN_FOLDED_MAX)
+		(void)!noderange_list_add(list, name, strlen(name), &number);
+}
+
 void restore_summary_add(
 	struct restore_summary *s, const char *kind, const char *name, const char *what)
 {
 	if (summary_is_folded(kind)) {
 		struct topic *topic = summary_topic(s, kind, what);
 
+		summary_note(text_eq(kind, "node") ? &s->nodes : &s->groups, name);
 		if (!topic || noderange_list_append(&topic->names, name, strlen(name)) < 0)
 			s->overflow = true;
 	} else {
@@ -144,6 +159,25 @@ bool restore_summary_fold(struct restore_summary *s)
 const json *restore_summary_lines(const struct restore_summary *s)
 {
 	return s->lines;
+}
+
+char *restore_summary_nodes(struct restore_summary *s, const struct db *db)
+{
+	CLEANUP(bitset_done) struct bitset members = BITSET_INIT;
+	uint32_t group, node;
+
+	for (size_t i = 0; i < s->groups.n; i++) {
+		if (db_group_find(db, noderange_list_name(&s->groups, i), &group))
+			bitset_unite(&members, db_group_members(db, group));
+	}
+	bitset_foreach (node, &members)
+		summary_note(&s->nodes, db_node_name(db, node));
+	return history_fold(&s->nodes);
+}
+
+char *restore_summary_groups(const struct restore_summary *s)
+{
+	return history_fold(&s->groups);
 }
 
 char *restore_summary_join(const struct restore_summary *s, size_t max)

@@ -8,6 +8,7 @@
 
 #include "wire/json.h"
 
+struct db;
 struct restore_summary;
 
 struct restore_summary *restore_summary_new(void);
@@ -24,5 +25,10 @@ bool restore_summary_fold(struct restore_summary *s);
 const json *restore_summary_lines(const struct restore_summary *s);
 /* Joins as many lines as fit into max bytes. Returns NULL if there are none. The caller frees the string. */
 char *restore_summary_join(const struct restore_summary *s, size_t max);
+/* Returns the list of nodes for the history: those that change, and the members of the groups that do. NULL: none. The caller
+ * frees it. */
+char *restore_summary_nodes(struct restore_summary *s, const struct db *db);
+/* The same for the groups. */
+char *restore_summary_groups(const struct restore_summary *s);
 
 #endif

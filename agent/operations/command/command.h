@@ -137,7 +137,7 @@ command_fn command_invite, command_join, command_invitations, command_revoke, co
 command_fn command_secret, command_rekey;
 command_fn command_dump, command_restore, command_snapshot, command_undo;
 command_fn command_gencert, command_adopt, command_delete, command_resign;
-command_fn command_pause, command_resume, command_history, command_changes;
+command_fn command_pause, command_resume, command_history, command_history_range, command_changes;
 command_fn command_show, command_show_status, command_watch, command_check;
 command_fn command_hardware, command_apikey, command_console_log;
 command_fn command_claim, command_nodes, command_candidates;

@@ -462,6 +462,7 @@ static const struct operation {
 	{"pause", AUDITED, command_pause},
 	{"resume", AUDITED, command_resume},
 	{"history", READER | ALONE, command_history},
+	{"history_range", READER | ALONE, command_history_range},
 	{"changes", READER | ALONE, command_changes},
 	{"hardware", READER | ANYWHERE, command_hardware},
 	/* it refuses those who may not open the console */

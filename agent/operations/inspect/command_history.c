@@ -5,6 +5,10 @@
  *     {"history":[{…},…],"more":true}             any number of these, oldest first
  *     {"history":[{…},…]}                         the last one; with "stale" if the copy may be old
  *
+ * history_range: the same for the entries that have decided about the managers of a "noderange". It is an operation of its own,
+ * because an older agent would ignore a further field. Its last frame has "unnamed":true if some moves were recorded without
+ * their nodes.
+ *
  * changes: the same for the changes of the database. "noderange" and "member" select some. With "earlier":true, commands
  * that only etcd's former revisions have precede the last frame, newest first, until there are "max" commands:
  *
@@ -43,7 +47,7 @@ struct history_work {
 	struct change_filter filter;
 	const char *noderange; /* NULL: all changes */
 	int64_t max, commands; /* to send, and sent */
-	bool earlier;
+	bool earlier, unnamed;
 	struct history_archive *archive; /* NULL: it is not read */
 };
 
@@ -85,7 +89,7 @@ static void earlier_step(struct command *cmd)
 		rc = w->max && w->commands >= w->max
 			     ? 0
 			     : history_archive_next(w->archive, &entry, &err);
-		if (rc == 1 && change_filter_accepts(entry, &w->filter)) {
+		if (rc == 1 && change_filter_accepts(&w->filter, entry)) {
 			json_add(list, history_to_json(entry));
 			w->commands++;
 		}
@@ -142,6 +146,8 @@ static void history_step(struct command *cmd)
 	if (rc == 0 && !w->archive) {
 		if (w->stale)
 			json_set(frame, "stale", TAKE(w->stale));
+		if (w->unnamed)
+			json_set_bool(frame, "unnamed", true);
 		command_reply(cmd, frame);
 		return;
 	}
@@ -214,22 +220,35 @@ void command_history(struct command *cmd, const json *message)
 	command_later(cmd, history_step);
 }
 
-static void changes_select(struct command *cmd)
+/* Leaders up to 0.8.0 have recorded only the number of the nodes. */
+static bool history_has_unnamed_moves(const struct history *history)
+{
+	const struct history_entry *e;
+
+	list_foreach (e, history_list(history), link) {
+		if (e->n_counts && !e->counts[0].noderange)
+			return true;
+	}
+	return false;
+}
+
+static void history_select(struct command *cmd)
 {
 	struct history_work *w = cmd->work;
 	struct err err = {""};
+	const struct history *history = cmd->env->parts->history;
 	const struct db *db = command_db(cmd, &err);
 	int rc = db ? 0 : -ENOENT;
 
 	if (rc == 0 && w->noderange)
 		rc = change_filter_select(&w->filter, db, w->noderange, &err);
 	if (rc == -EAGAIN) {
-		command_later(cmd, changes_select);
+		command_later(cmd, history_select);
 	} else if (rc < 0) {
 		command_fail(cmd, err.text);
 	} else {
-		w->reader = history_reader_new_changes(cmd->env->parts->history, (size_t)w->max,
-			change_filter_accepts, &w->filter);
+		w->reader = history_reader_new_filtered(history, (size_t)w->max, &w->filter);
+		w->unnamed = w->filter.managers && history_has_unnamed_moves(history);
 		w->stale = history_stale(cmd->env);
 		if (w->earlier && !w->stale)
 			w->archive = earlier_open(cmd);
@@ -249,5 +268,19 @@ void command_changes(struct command *cmd, const json *message)
 		json_str_or(message, "member", NULL, &w->filter.member, &err) < 0)
 		command_fail(cmd, err.text);
 	else
-		command_when_readable(cmd, changes_select);
+		command_when_readable(cmd, history_select);
+}
+
+void command_history_range(struct command *cmd, const json *message)
+{
+	struct history_work *w = command_work(cmd, sizeof(*w), history_done);
+	struct err err = {""};
+
+	cmd->ends_with_client = true;
+	w->filter.managers = true;
+	if (history_parse_max(message, &w->max, &err) < 0 ||
+		json_str(message, "noderange", &w->noderange, &err) < 0)
+		command_fail(cmd, err.text);
+	else
+		command_when_readable(cmd, history_select);
 }

@@ -47,6 +47,7 @@
 #include "member/registry.h"
 #include "model/candidates.h"
 #include "model/keys.h"
+#include "noderange/noderange_list.h"
 #include "plan/plan.h"
 #include "record/history.h"
 #include "record/orders.h"
@@ -72,6 +73,7 @@ struct rebalance {
 	int64_t max;
 	char id[ORDERS_ID_MAX];
 	json *warnings;
+	struct noderange_list assigned_nodes;
 
 	bool assign;
 	int64_t tried, assigned; /* nodes */
@@ -263,6 +265,7 @@ static void rebalance_done(void *work)
 	name_survey_free(r->names);
 	await_done(&r->await);
 	json_free(r->warnings);
+	noderange_list_done(&r->assigned_nodes);
 	free(r->failure);
 }
 
@@ -358,12 +361,14 @@ static void rebalance_give_order(struct rebalance *r)
 
 static void assign_next(struct command *cmd);
 
-static bool assign_on_result(
-	const char *node UNUSED, enum plan_claim what, const char *detail, void *arg)
+static bool assign_on_result(const char *node, enum plan_claim what, const char *detail, void *arg)
 {
 	struct rebalance *r = arg;
 
-	r->assigned += what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN;
+	if (what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN) {
+		r->assigned++;
+		(void)!noderange_list_append(&r->assigned_nodes, node, strlen(node));
+	}
 	if (!r->failure && (what == PLAN_CLAIM_FAILED || what == PLAN_CLAIM_NO_CANDIDATE))
 		r->failure = xstrdup(what == PLAN_CLAIM_FAILED
 					     ? detail
@@ -391,6 +396,7 @@ static void assign_on_written(
 {
 	struct rebalance *r = cmd->work;
 	CLEANUP(freep) char *count = NULL;
+	struct history_entry *entry;
 	struct plan_outcome outcome;
 
 	plan_outcome(plan, &outcome);
@@ -407,7 +413,9 @@ static void assign_on_written(
 	}
 	count = xasprintf("%" PRId64 " node%s", r->assigned, PLURAL(r->assigned));
 	log_info("claim", "assigned a manager to %s", count);
-	command_record(cmd, command_entry(cmd, HISTORY_ASSIGNED, NULL, count), assign_finish);
+	entry = command_entry(cmd, HISTORY_ASSIGNED, NULL, count);
+	entry->lists[HISTORY_NODES] = history_fold(&r->assigned_nodes);
+	command_record(cmd, entry, assign_finish);
 }
 
 static void assign_next(struct command *cmd)

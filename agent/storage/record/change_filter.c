@@ -136,24 +136,76 @@ bool change_list_any(const char *list, change_name_fn *fn, void *arg)
 	return false;
 }
 
-static bool filter_has(const char *name, void *arg)
+bool change_filter_has(struct change_filter *f, const char *name)
 {
-	struct change_filter *f = arg;
 	uint32_t number;
 
-	return text_eq(name, "...") || text_eq(name, DB_EVERYTHING) ||
-	       noderange_list_find(&f->names, name, strlen(name), &number);
+	return noderange_list_find(&f->names, name, strlen(name), &number);
 }
 
-bool change_filter_accepts(const struct history_entry *e, void *arg)
+static bool filter_is_node(const char *name, void *arg)
 {
-	struct change_filter *f = arg;
+	return change_filter_has(arg, name);
+}
 
+static bool filter_may_have(const char *name, void *arg)
+{
+	return text_eq(name, "...") || text_eq(name, DB_EVERYTHING) || change_filter_has(arg, name);
+}
+
+static bool filter_is_listed(struct change_filter *f, const struct history_entry *e)
+{
+	return change_list_any(e->lists[HISTORY_GROUPS], filter_may_have, f) ||
+	       change_list_any(e->lists[HISTORY_NEW_GROUPS], filter_may_have, f) ||
+	       change_list_any(e->lists[HISTORY_NODES], filter_may_have, f) ||
+	       change_list_any(e->lists[HISTORY_NEW_NODES], filter_may_have, f);
+}
+
+static bool filter_accepts_change(struct change_filter *f, const struct history_entry *e)
+{
+	if (e->kind != HISTORY_CHANGED && e->kind != HISTORY_RESTORED)
+		return false;
 	if (f->member && !text_eq(f->member, *e->origin ? e->origin : e->by))
 		return false;
-	return !f->by_name || e->kind == HISTORY_RESTORED ||
-	       change_list_any(e->lists[HISTORY_GROUPS], filter_has, f) ||
-	       change_list_any(e->lists[HISTORY_NEW_GROUPS], filter_has, f) ||
-	       change_list_any(e->lists[HISTORY_NODES], filter_has, f) ||
-	       change_list_any(e->lists[HISTORY_NEW_NODES], filter_has, f);
+	/* Restores up to 0.8.0 have not listed their nodes. */
+	if (e->kind == HISTORY_RESTORED && !e->restores)
+		return true;
+	return !f->by_name || filter_is_listed(f, e);
+}
+
+/* The items of HISTORY_WHAT begin with the name of an attribute, after a blank. */
+static bool item_is_about_managers(const char *item, void *arg UNUSED)
+{
+	return text_starts(item + strspn(item, " "), "collective.");
+}
+
+/* An undo does not list its attributes. */
+static bool change_may_set_managers(const struct history_entry *e)
+{
+	return e->undoes || change_list_any(e->lists[HISTORY_WHAT], item_is_about_managers, NULL);
+}
+
+static bool filter_accepts_manager(struct change_filter *f, const struct history_entry *e)
+{
+	switch (e->kind) {
+	case HISTORY_REMOVED:
+		return change_list_any(e->noderange, filter_may_have, f);
+	case HISTORY_ASSIGNED:
+	case HISTORY_RESTORED:
+		return filter_is_listed(f, e);
+	case HISTORY_CHANGED:
+		return change_may_set_managers(e) && filter_is_listed(f, e);
+	default:
+		break;
+	}
+	for (size_t i = 0; i < e->n_counts; i++) {
+		if (change_list_any(e->counts[i].noderange, filter_is_node, f))
+			return true;
+	}
+	return false;
+}
+
+bool change_filter_accepts(struct change_filter *f, const struct history_entry *e)
+{
+	return f->managers ? filter_accepts_manager(f, e) : filter_accepts_change(f, e);
 }

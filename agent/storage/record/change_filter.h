@@ -1,5 +1,5 @@
 /*
- * struct change_filter: selects the changes in the history that concern the nodes of a noderange.
+ * struct change_filter: selects the entries of the history that concern the nodes of a noderange.
  */
 #ifndef RECORD_CHANGE_FILTER_H
 #define RECORD_CHANGE_FILTER_H
@@ -26,6 +26,9 @@ struct change_filter {
 	struct noderange_names expanded;
 	size_t copied;	    /* of these */
 	const char *member; /* only changes that were asked for there; NULL: all */
+	/* False: all changes of the database. True: what may have changed the nodes' managers, which are moves, assignments,
+	 * changes of collective.* attributes, undos, restores and removals. */
+	bool managers;
 	bool by_name;
 	const struct db *db; /* valid during change_filter_select() only */
 };
@@ -33,8 +36,9 @@ struct change_filter {
 /* Begin with a zeroed filter. -EAGAIN: call again. -EINVAL: the noderange is invalid. */
 int change_filter_select(struct change_filter *filter, const struct db *db, const char *noderange,
 	struct err *err) MUST_CHECK;
-/* A history_filter_fn. An entry that does not name all of its nodes is accepted for any. */
-bool change_filter_accepts(const struct history_entry *entry, void *filter);
+/* An entry whose list of nodes was cut is accepted for any. A move that names no nodes is not accepted. */
+bool change_filter_accepts(struct change_filter *filter, const struct history_entry *entry);
+bool change_filter_has(struct change_filter *filter, const char *name);
 void change_filter_done(struct change_filter *filter);
 
 /* Calls fn with each name in a list of an entry, until it returns true. Returns whether it did. list may be NULL. */

@@ -31,15 +31,17 @@
 #define HISTORY_RANGE_MAX   1000
 #define HISTORY_ACTOR_MAX   32
 #define HISTORY_USER_MAX    129
-#define HISTORY_LIST_MAX    3000 /* bytes of one list of HISTORY_CHANGED */
+#define HISTORY_LIST_MAX    3000 /* bytes of one list of an entry */
 /* An actor as history_actor() writes it. */
 #define HISTORY_WHO_MAX (HISTORY_USER_MAX + 1 + NAME_MAX_LEN)
 /* Entries of one folder in memory. If etcd has more, the oldest are not kept here. */
 #define HISTORY_KEPT_MAX (2 * HISTORY_MAX)
 
+struct change_filter;
 struct etcd_kv;
 struct etcd_txn;
 struct history;
+struct noderange_list;
 struct roster_member;
 
 enum history_kind {
@@ -80,7 +82,7 @@ const char *history_kind_name(enum history_kind kind);
 /* One of the folders above, such as KEY_HISTORY. */
 const char *history_kind_folder(enum history_kind kind);
 
-/* The lists of HISTORY_CHANGED, with commas between their items. The item "..." stands for those that do not fit. */
+/* The lists of what an entry has changed, with commas between their items. The item "..." stands for those that do not fit. */
 enum history_list {
 	HISTORY_NODES,	   /* a noderange */
 	HISTORY_NEW_NODES, /* a noderange of the names that a rename has given */
@@ -95,6 +97,7 @@ enum history_list {
 struct history_count {
 	char from[NAME_MAX_LEN + 1], to[NAME_MAX_LEN + 1];
 	size_t nodes;
+	char *noderange; /* all of them; NULL: the entry is older than 0.9.0 */
 };
 
 struct history_entry {
@@ -185,11 +188,10 @@ void history_release(struct history_entry *entry);
  * "moves":[{"from":"mgt2","to":"mgt1","nodes":32},{"from":"mgt2","to":"mgt3","nodes":31}]} */
 struct history_reader;
 struct history_reader *history_reader_new(const struct history *history, size_t max);
-/* The same for the changes of the database, which the reader above leaves out: HISTORY_CHANGED and HISTORY_RESTORED.
- * Only entries that `wanted` accepts count. With NULL for it, this is the reader above. */
-typedef bool history_filter_fn(const struct history_entry *entry, void *arg);
-struct history_reader *history_reader_new_changes(
-	const struct history *history, size_t max, history_filter_fn *wanted, void *arg);
+/* The same for the entries that the filter accepts; the reader above leaves out HISTORY_CHANGED. Moves have only the nodes that
+ * the filter selects, and name them: {"from":"mgt2","to":"mgt1","nodes":2,"noderange":"n[1,3]"}. */
+struct history_reader *history_reader_new_filtered(
+	const struct history *history, size_t max, struct change_filter *filter);
 void history_reader_free(struct history_reader *reader); /* NULL is fine */
 /* 1: *ret is the next entry; the caller frees it. 0: there are no more. -EAGAIN: call again; the
  * work is divided so that each call takes a millisecond or two at most. */
@@ -202,6 +204,8 @@ char *history_cause(const struct history_entry *entry);
 
 /* ---- the value of a key (history_entry.c) ---- */
 
+/* Returns the names as a noderange for one of an entry's lists; the caller frees it. NULL: there are none. */
+char *history_fold(const struct noderange_list *names);
 /* Returns the value for etcd; the caller frees it. Replaces invalid characters and cuts texts that
  * are too long. */
 char *history_encode(const struct history_entry *entry);
@@ -211,7 +215,7 @@ int history_decode(
 /* The whole entry at this path, for history_release(). */
 int history_entry_read(struct history_entry **ret, const char *path, const struct etcd_kv *kv,
 	struct err *err) MUST_CHECK;
-/* Returns an entry, or several merged ones, as JSON for a reply. */
+/* Returns an entry, or several merged ones, as JSON for a reply. It has the numbers of moved nodes, not their names. */
 json *history_to_json(const struct history_entry *entry);
 
 /* ---- writing ---- */

@@ -15,6 +15,8 @@
 #include "base/text.h"
 #include "etcd/codec.h"
 #include "model/keys.h"
+#include "noderange/noderange_list.h"
+#include "plan/plan_objects.h"
 #include "wire/fields.h"
 #include "wire/history_sentence.h"
 
@@ -82,6 +84,8 @@ void history_entry_done(struct history_entry *entry)
 	free(TAKE(entry->noderange));
 	free(TAKE(entry->objects));
 	free(TAKE(entry->accounts));
+	for (size_t i = 0; i < entry->n_counts; i++)
+		free(entry->counts[i].noderange);
 	free(TAKE(entry->counts));
 	entry->n_counts = 0;
 	for (size_t i = 0; i < HISTORY_LISTS; i++)
@@ -91,6 +95,15 @@ void history_entry_done(struct history_entry *entry)
 }
 
 /* ---- encoding ---- */
+
+char *history_fold(const struct noderange_list *list)
+{
+	CLEANUP(freep) const char **names = xcalloc(list->n + 1, sizeof(*names));
+
+	for (size_t i = 0; i < list->n; i++)
+		names[i] = noderange_list_name(list, i);
+	return list->n ? plan_fold(names, list->n, HISTORY_LIST_MAX) : NULL;
+}
 
 /* Replaces every byte that is not printable ASCII by '?'. */
 static void history_entry_set_ascii(json *object, const char *name, const char *text)
@@ -125,7 +138,7 @@ static void history_entry_set_reason(json *object, const char *reason, bool asci
 		json_set_str(object, "reason", cut);
 }
 
-static void history_entry_set_moves(json *object, const struct history_entry *e)
+static void history_entry_set_moves(json *object, const struct history_entry *e, bool named)
 {
 	json *moves;
 
@@ -138,6 +151,8 @@ static void history_entry_set_moves(json *object, const struct history_entry *e)
 		history_entry_set_ascii(move, "from", e->counts[i].from);
 		history_entry_set_ascii(move, "to", e->counts[i].to);
 		json_set_number(move, "nodes", (int64_t)e->counts[i].nodes);
+		if (named && e->counts[i].noderange)
+			history_entry_set_ascii(move, "noderange", e->counts[i].noderange);
 	}
 }
 
@@ -189,7 +204,7 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 		json_set_i64(object, "session", e->session);
 	if (e->began)
 		json_set_i64(object, "began", e->began);
-	history_entry_set_moves(object, e);
+	history_entry_set_moves(object, e, true);
 	return fields_print(object, VALUE_MAX);
 }
 
@@ -219,7 +234,7 @@ json *history_to_json(const struct history_entry *e)
 		nodes += (int64_t)e->counts[i].nodes;
 	if (e->n_counts && e->kind != HISTORY_REMOVED)
 		json_set_number(object, "nodes", nodes);
-	history_entry_set_moves(object, e);
+	history_entry_set_moves(object, e, false);
 	return object;
 }
 
@@ -317,6 +332,7 @@ static int history_entry_decode_lists(const json *object, struct history_entry *
 
 static int history_entry_decode_move(const json *object, struct history_count *ret, struct err *err)
 {
+	const char *noderange = NULL;
 	int64_t nodes;
 	int rc = field_text(object, "from", ret->from, sizeof(ret->from), err);
 
@@ -327,8 +343,12 @@ static int history_entry_decode_move(const json *object, struct history_count *r
 	if (rc == 0 && nodes > INT32_MAX)
 		rc = err_set(err, -EINVAL, "'nodes' is too large");
 	if (rc == 0)
-		ret->nodes = (size_t)nodes;
-	return rc;
+		rc = json_str_or(object, "noderange", NULL, &noderange, err);
+	if (rc < 0)
+		return rc;
+	ret->nodes = (size_t)nodes;
+	ret->noderange = xstrdup_null(noderange);
+	return 0;
 }
 
 static int history_entry_decode_moves(const json *object, struct history_entry *e, struct err *err)
@@ -374,7 +394,7 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 	if (rc == 0 && e.kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, &e, err);
 	if (rc == 0 && (e.kind == HISTORY_CHANGED || e.kind == HISTORY_RESTORED ||
-			       e.kind == HISTORY_REPORT_LOST))
+			       e.kind == HISTORY_ASSIGNED || e.kind == HISTORY_REPORT_LOST))
 		rc = history_entry_decode_lists(object, &e, err);
 	if (rc == 0)
 		rc = history_entry_decode_reason(object, &e.reason, err);

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "noderange/natsort.h"
+#include "record/change_filter.h"
 #include "wire/history_sentence.h"
 
 /* The number of results that are searched for a batch: few other entries are written in between. */
@@ -22,12 +23,19 @@
 /* The entries that history_latest() reads for each result: a batch has a few for each slot. */
 #define ENTRIES_PER_RESULT 16
 
+/* The moves from one member to another. */
+struct pair {
+	struct history_count count;  /* without a noderange */
+	struct noderange_list names; /* of the nodes that the filter selects */
+};
+
 /* Several entries that are returned as one. */
 struct sum {
 	const struct history_entry *newest;
-	usec_t at;		      /* of the earliest one */
-	struct history_count *counts; /* NULL: those of the newest one */
+	usec_t at; /* of the earliest one */
+	struct pair *pairs;
 	size_t n;
+	bool merged;
 	int64_t nodes; /* of a removal */
 };
 
@@ -35,8 +43,7 @@ struct history_reader {
 	struct history_entry **entries; /* held; the newest first */
 	size_t n_entries, next;
 	size_t max;
-	history_filter_fn *wanted; /* NULL: all */
-	void *arg;
+	struct change_filter *filter; /* NULL: none */
 	struct sum *sums;
 	size_t n_sums, printed;
 };
@@ -61,22 +68,21 @@ static void history_reader_sort_migrated(struct history_reader *t)
 	}
 }
 
-struct history_reader *history_reader_new_changes(
-	const struct history *history, size_t max, history_filter_fn *wanted, void *arg)
+struct history_reader *history_reader_new_filtered(
+	const struct history *history, size_t max, struct change_filter *filter)
 {
 	struct history_reader *t = xcalloc(1, sizeof(*t));
 	const struct list *all = history_list(history), *at;
 	size_t n = history_count(history);
 
 	t->max = max ? max : SIZE_MAX;
-	t->wanted = wanted;
-	t->arg = arg;
+	t->filter = filter;
 	t->entries = xcalloc(n + 1, sizeof(*t->entries));
 	t->sums = xcalloc(MIN(n, t->max) + 1, sizeof(*t->sums));
 	for (at = all->prev; at != all; at = at->prev) {
 		struct history_entry *e = list_entry(at, struct history_entry, link);
 
-		if (e->kind == HISTORY_CHANGED && !wanted)
+		if (e->kind == HISTORY_CHANGED && !filter)
 			continue;
 		history_hold(e);
 		t->entries[t->n_entries++] = e;
@@ -87,7 +93,14 @@ struct history_reader *history_reader_new_changes(
 
 struct history_reader *history_reader_new(const struct history *history, size_t max)
 {
-	return history_reader_new_changes(history, max, NULL, NULL);
+	return history_reader_new_filtered(history, max, NULL);
+}
+
+static void sum_done(struct sum *sum)
+{
+	for (size_t i = 0; i < sum->n; i++)
+		noderange_list_done(&sum->pairs[i].names);
+	free(sum->pairs);
 }
 
 void history_reader_free(struct history_reader *t)
@@ -97,7 +110,7 @@ void history_reader_free(struct history_reader *t)
 	for (size_t i = 0; i < t->n_entries; i++)
 		history_release(t->entries[i]);
 	for (size_t i = 0; i < t->n_sums; i++)
-		free(t->sums[i].counts);
+		sum_done(&t->sums[i]);
 	free(t->entries);
 	free(t->sums);
 	free(t);
@@ -105,25 +118,55 @@ void history_reader_free(struct history_reader *t)
 
 /* ---- sums ---- */
 
-static void history_reader_add_count(struct sum *sum, const struct history_count *count)
+/* Finds or adds the pair. NULL: there are too many. */
+static struct pair *sum_pair(struct sum *sum, const struct history_count *like)
 {
+	struct pair *pair;
+
 	for (size_t i = 0; i < sum->n; i++) {
-		if (text_eq(sum->counts[i].from, count->from) &&
-			text_eq(sum->counts[i].to, count->to)) {
-			sum->counts[i].nodes += count->nodes;
-			return;
-		}
+		pair = &sum->pairs[i];
+		if (text_eq(pair->count.from, like->from) && text_eq(pair->count.to, like->to))
+			return pair;
 	}
 	if (sum->n == SUM_MAX)
-		return;
-	sum->counts = xgrow(sum->counts, sum->n, sizeof(*sum->counts));
-	sum->counts[sum->n++] = *count;
+		return NULL;
+	sum->pairs = xgrow(sum->pairs, sum->n, sizeof(*sum->pairs));
+	pair = &sum->pairs[sum->n++];
+	*pair = (struct pair){.count = *like};
+	pair->count.nodes = 0;
+	pair->count.noderange = NULL;
+	return pair;
 }
 
-static void history_reader_add_counts(struct sum *sum, const struct history_entry *e)
+struct selection {
+	struct change_filter *filter;
+	struct sum *sum;
+	const struct history_count *count;
+};
+
+static bool selection_on_node(const char *name, void *arg)
 {
-	for (size_t i = 0; i < e->n_counts; i++)
-		history_reader_add_count(sum, &e->counts[i]);
+	const struct selection *s = arg;
+	struct pair *pair = change_filter_has(s->filter, name) ? sum_pair(s->sum, s->count) : NULL;
+
+	if (pair && noderange_list_append(&pair->names, name, strlen(name)) == 0)
+		pair->count.nodes++;
+	return false;
+}
+
+static void sum_add_moves(
+	struct sum *sum, const struct history_count *count, struct change_filter *filter)
+{
+	struct selection selection = {filter, sum, count};
+	struct pair *pair;
+
+	if (filter) {
+		change_list_any(count->noderange, selection_on_node, &selection);
+		return;
+	}
+	pair = sum_pair(sum, count);
+	if (pair)
+		pair->count.nodes += count->nodes;
 }
 
 static struct sum *history_reader_sum_of(struct history_reader *t, const struct history_entry *e)
@@ -142,41 +185,53 @@ static void history_reader_add_entry(struct history_reader *t, const struct hist
 {
 	struct sum *sum = history_reader_sum_of(t, e);
 
-	if (t->wanted && e->kind != HISTORY_CHANGED && e->kind != HISTORY_RESTORED)
+	if (sum) {
+		sum->merged = true;
+	} else if (t->n_sums < t->max && (!t->filter || change_filter_accepts(t->filter, e))) {
+		sum = &t->sums[t->n_sums++];
+		*sum = (struct sum){.newest = e, .at = e->at};
+	} else {
 		return;
-	if (!sum && t->n_sums < t->max && (!t->wanted || t->wanted(e, t->arg))) {
-		t->sums[t->n_sums++] = (struct sum){.newest = e, .at = e->at, .nodes = e->nodes};
-	} else if (sum) {
-		if (!sum->counts)
-			history_reader_add_counts(sum, sum->newest);
-		history_reader_add_counts(sum, e);
-		sum->nodes += e->nodes;
-		sum->at = MIN(sum->at, e->at);
 	}
+	for (size_t i = 0; i < e->n_counts; i++)
+		sum_add_moves(sum, &e->counts[i], t->filter);
+	sum->nodes += e->nodes;
+	sum->at = MIN(sum->at, e->at);
 }
 
-static int history_reader_compare_counts(const void *a, const void *b)
+static int pair_compare(const void *a, const void *b)
 {
-	const struct history_count *x = a, *y = b;
-	int from = natsort_compare(x->from, y->from);
+	const struct pair *x = a, *y = b;
+	int from = natsort_compare(x->count.from, y->count.from);
 
-	return from ? from : natsort_compare(x->to, y->to);
+	return from ? from : natsort_compare(x->count.to, y->count.to);
 }
 
 /* Sorts the moves by name, so that the result does not depend on the number and order of the
  * transactions. */
-static json *history_reader_print(const struct sum *sum)
+static json *history_reader_print(struct sum *sum)
 {
+	CLEANUP(freep) struct history_count *counts = xcalloc(sum->n + 1, sizeof(*counts));
 	struct history_entry e = *sum->newest;
+	json *object, *move;
 
+	if (sum->merged && sum->n > 1)
+		qsort(sum->pairs, sum->n, sizeof(*sum->pairs), pair_compare);
+	for (size_t i = 0; i < sum->n; i++)
+		counts[i] = sum->pairs[i].count;
 	e.at = sum->at;
 	e.nodes = sum->nodes;
-	if (sum->counts) {
-		qsort(sum->counts, sum->n, sizeof(*sum->counts), history_reader_compare_counts);
-		e.counts = sum->counts;
-		e.n_counts = sum->n;
+	e.counts = counts;
+	e.n_counts = sum->n;
+	object = history_to_json(&e);
+	move = (json *)json_first(json_at(object, "moves"));
+	for (size_t i = 0; i < sum->n; i++, move = (json *)json_next(move)) {
+		CLEANUP(freep) char *noderange = history_fold(&sum->pairs[i].names);
+
+		if (noderange)
+			json_set_str(move, "noderange", noderange);
 	}
-	return history_to_json(&e);
+	return object;
 }
 
 int history_reader_next(struct history_reader *t, json **ret)

@@ -77,7 +77,7 @@ def test_a_command_has_one_entry_that_its_nodes_find(servers):
     assert [entry[key] for key in ("kind", "actor", "by", "noderange", "what")] == \
         ["changed", "root", "mgt2", "a[2:200]", "removed"]
     assert not mgt3.history("changed")
-    assert mgt3.collective("history", "a1").rc == 2
+    assert mgt3.collective("history", "a1", "--node", "a2").rc == 2
     assert "Invalid Noderange" in mgt3.collective("history", "--changes", "a[1").err
     assert audited(mgt2, "/a1-a2/") == [
         "update /noderange/a1-a2/attributes/all (secret.hardwaremanagementpassword, crypted.rootpassword, "

@@ -217,7 +217,7 @@ static const struct {
 		CLI_OK,
 		"{\"paused\":{\"at\":5,\"by\":\"mgt1\",\"reason\":\"r\"},\"invitations\":[]}\n",
 		"Automatic moves are paused (since 1970-01-01 00:00:05 +0000 on mgt1: r)\n"},
-	{"history -n 2", "", "{\"collective\":{\"operation\":\"history\",\"max\":2}}",
+	{"history -n 8", "", "{\"collective\":{\"operation\":\"history\",\"max\":8}}",
 		"{\"collective\":{\"stale\":{\"age\":5,\"revision\":\"9999\"},\"history\":["
 		"{\"kind\":\"leader\",\"at\":1795333836,\"revision\":\"812\",\"by\":\"mgt2\","
 		"\"from\":\"mgt1\",\"to\":\"mgt2\",\"reason\":\"the lease of mgt1 ended\"},"
@@ -246,16 +246,22 @@ static const struct {
 		"-                    rev                      \n"
 		"-                    rev                      \n",
 		"Showing cached data from 5.0s ago (revision 9999)\n"},
-	{"history --json", "", "{\"collective\":{\"operation\":\"history\",\"max\":50}}",
+	{"history --json", "", "{\"collective\":{\"operation\":\"history\",\"max\":51}}",
 		"{\"collective\":{\"history\":[{\"kind\":\"leader\",\"new\":[1]}],\"paused\":{"
 		"\"by\":\"mgt1\"}}}",
 		CLI_OK,
 		"{\"paused\":{\"by\":\"mgt1\"},\"history\":[{\"kind\":\"leader\",\"new\":[1]}]}\n",
 		"Automatic moves are paused (by an administrator on mgt1)\n"},
+	{"history n1-n3", "",
+		"{\"collective\":{\"operation\":\"history_range\",\"noderange\":\"n1-n3\",\"max\":"
+		"51}}",
+		"{\"collective\":{\"history\":[],\"unnamed\":true}}", CLI_OK, "",
+		"Warning: moves by release 0.8.0 or earlier are left out, because it did not "
+		"record their nodes\n"},
 	{"history -n 0", "", "{\"collective\":{\"operation\":\"history\",\"max\":0}}",
 		"{\"collective\":{\"error\":\"Collective mode not enabled on this system\"}}",
 		CLI_FAILED, "", "Collective mode not enabled on this system\n"},
-	{"history", "", "{\"collective\":{\"operation\":\"history\",\"max\":50}}",
+	{"history", "", "{\"collective\":{\"operation\":\"history\",\"max\":51}}",
 		"{\"collective\":{\"status\":\"x\"}}", CLI_FAILED, "",
 		"unexpected answer from collectived\n"},
 	{"log etcd info", "",

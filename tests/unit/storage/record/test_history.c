@@ -181,12 +181,14 @@ START_TEST(what_is_written_can_always_be_read)
 	for (size_t i = 0; i < HISTORY_FROM_TO_MAX; i++) {
 		counts[i].from[NAME_MAX_LEN] = counts[i].to[NAME_MAX_LEN] = '\0';
 		counts[i].nodes = 1000000;
+		counts[i].noderange = (char *)"n\xff";
 	}
 	memset(was.reason, 0xff, 999);
 	was.reason[999] = '\0';
 	value = history_encode(&was);
 	ck_assert_int_eq(history_decode(&is, value, strlen(value), NULL), 0);
 	ck_assert_str_eq(is.by, "m??");
+	ck_assert_str_eq(is.counts[0].noderange, "n?");
 	ck_assert_uint_eq(strlen(is.reason), HISTORY_REASON_MAX);
 	ck_assert_uint_eq(strspn(is.reason, "?"), HISTORY_REASON_MAX);
 	history_entry_done(&is);

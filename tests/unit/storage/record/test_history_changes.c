@@ -8,7 +8,9 @@
 #include "core/roster.h"
 #include "etcd/codec.h"
 #include "etcd/txn.h"
+#include "record/change_filter.h"
 #include "tests/unit/storage/record/test_record.h"
+#include "wire/history_sentence.h"
 
 static struct history *h;
 static int64_t revision;
@@ -190,6 +192,75 @@ START_TEST(a_shutdown_counts_until_the_next_registration_and_begins_no_hold_down
 }
 END_TEST
 
+static const struct {
+	const char *path, *value;
+} about_nodes[] = {
+	{"history/1",
+		"{\"kind\":\"failover\",\"moves\":[{\"from\":\"a\",\"to\":\"b\",\"nodes\":9}]}"},
+	{"history/2", "{\"kind\":\"failover\",\"batch\":\"x\",\"moves\":[{\"from\":\"a\",\"to\":"
+		      "\"c\",\"nodes\":2,\"noderange\":\"n[2,4]\"},{\"from\":\"a\",\"to\":\"b\","
+		      "\"nodes\":2,\"noderange\":\"n[1,3]\"}]}"},
+	{"history/3", "{\"kind\":\"failover\",\"batch\":\"x\",\"moves\":[{\"from\":\"a\",\"to\":"
+		      "\"b\",\"nodes\":3,\"noderange\":\"n5,n[17,70]\"}]}"},
+	{"history/4", "{\"kind\":\"drain\",\"moves\":[{\"from\":\"b\",\"to\":\"a\",\"nodes\":1,"
+		      "\"noderange\":\"n17\"}]}"},
+	{"edits/5", "{\"kind\":\"changed\",\"noderange\":\"n[1:2]\",\"what\":\"location.u\"}"},
+	{"edits/6", "{\"kind\":\"changed\",\"noderange\":\"n2\",\"what\":\"info.note, "
+		    "collective.manager=a\"}"},
+	{"changes/7", "{\"kind\":\"assigned\",\"noderange\":\"m[1:2]\"}"},
+	{"changes/8", "{\"kind\":\"restored\",\"restores\":true,\"noderange\":\"n4\",\"what\":\"n4:"
+		      " location.u\"}"},
+	{"changes/9", "{\"kind\":\"restored\"}"},
+	{"removals/10", "{\"kind\":\"removed\",\"nodes\":1,\"requested\":1,\"noderange\":\"n70\"}"},
+};
+
+static const struct {
+	bool managers;
+	const char *nodes, *sentences;
+} selections[] = {
+	{true, "n17", "n17: a -> b|n17: b -> a|"},
+	{true, "n7", ""},
+	{true, "n1", "n1: a -> b|"},
+	{true, "n2", "n2: a -> c|n2: info.note, collective.manager=a|"},
+	{true, "n3,n4,n5", "n[3,5]: a -> b; n4: a -> c|a restore was run: n4: location.u|"},
+	{true, "m2", "nodes without a manager were assigned|"},
+	{true, "n70", "n70: a -> b|1 node (n70) was removed|"},
+	{false, "n1", "n[1:2]: location.u|a restore was run|"},
+	{false, "n4", "a restore was run: n4: location.u|a restore was run|"},
+};
+
+static bool select_node(const char *name, void *arg)
+{
+	ck_assert_int_eq(noderange_list_append(arg, name, strlen(name)), 0);
+	return false;
+}
+
+START_TEST(a_filter_selects_the_entries_and_the_moves_of_its_nodes)
+{
+	struct change_filter filter = {.managers = selections[_i].managers, .by_name = true};
+	CLEANUP(buf_done) struct buf b = BUF_INIT(4096);
+	struct history_reader *reader;
+	json *entry;
+	int rc;
+
+	for (size_t i = 0; i < ARRAY_SIZE(about_nodes); i++)
+		ck_assert_int_eq(give(about_nodes[i].path, about_nodes[i].value), 0);
+	change_list_any(selections[_i].nodes, select_node, &filter.names);
+	reader = history_reader_new_filtered(h, 0, &filter);
+	while ((rc = history_reader_next(reader, &entry)) != 0) {
+		CLEANUP(freep) char *sentence = rc == 1 ? history_sentence(entry) : NULL;
+
+		if (!sentence)
+			continue;
+		ck_assert_int_eq(buf_printf(&b, "%s|", sentence), 0);
+		json_free(entry);
+	}
+	ck_assert_str_eq(buf_cstr(&b), selections[_i].sentences);
+	history_reader_free(reader);
+	change_filter_done(&filter);
+}
+END_TEST
+
 TCase *history_changes_case(void)
 {
 	TCase *t = tcase_create("history of changes");
@@ -200,6 +271,8 @@ TCase *history_changes_case(void)
 	tcase_add_loop_test(t, each_kind_of_change_has_a_phrase, HISTORY_INVITED, HISTORY_CHANGED);
 	tcase_add_test(t, a_shutdown_counts_until_the_next_registration_and_begins_no_hold_down);
 	tcase_add_test(t, moves_have_a_sentence);
+	tcase_add_loop_test(t, a_filter_selects_the_entries_and_the_moves_of_its_nodes, 0,
+		ARRAY_SIZE(selections));
 	tcase_add_test(t, a_removal_counts_what_its_transactions_have_removed);
 	tcase_add_test(t, many_removals_displace_no_other_entry);
 	tcase_add_test(t, what_a_migration_has_copied_is_ordered_by_time);

@@ -1,0 +1,81 @@
+"""The history says which nodes went where, and why."""
+
+import hashlib
+import json
+
+import pytest
+
+from harness.base.wait import wait_until
+
+
+def ok(member, *words):
+    answer = member.collective(*words)
+    assert answer.rc == 0, answer
+    return answer
+
+
+def moves(member, noderange):
+    return [move for entry in json.loads(ok(member, "history", noderange, "--json").out)["history"]
+            for move in entry.get("moves", ())]
+
+
+@pytest.mark.takes(10)
+def test_why_a_node_is_with_its_manager(world, tmp_path):
+    world.options["failover"] = {"start_delay": 0, "hold_down": 0}
+    mgt1, mgt2 = world.collective(2)
+    mgt1.run("nodegroupdefine rack collective.managercandidates=mgt1,mgt2")
+    mgt1.run("nodedefine n17,n18 groups=rack collective.manager=mgt1")
+    mgt1.run("nodedefine other")
+    ok(mgt1, "drain", "mgt1", "--reason", "memory")
+    ok(mgt1, "undrain", "mgt1")
+    ok(mgt1, "rebalance")
+    (node,) = [name for name, manager in world.managers().items() if manager == "mgt1"]
+    mgt1.run(f"nodeattrib {node} collective.manager=mgt2")
+    mgt2.kill()
+    world.end_lease(mgt2)
+    wait_until(lambda: mgt1.history("failover"), "the failover")
+    assert mgt1.history(args=("--node", node)) == mgt1.history(args=(node,))
+    assert mgt1.history(args=(node,))[1:] == [
+        f"drain: {node}: mgt1 -> mgt2 by leader on mgt1: mgt1 is being drained (ordered by root on mgt1): memory",
+        f"rebalance: {node}: mgt2 -> mgt1 by leader on mgt1: ordered by root on mgt1",
+        f"changed: {node} by root on mgt1: collective.manager=mgt2",
+        f"failover: {node}: mgt2 -> mgt1 by leader on mgt1: mgt2 is gone"]
+    assert moves(mgt1, "rack")[-1] == {"from": "mgt2", "to": "mgt1", "nodes": 2, "noderange": "n[17:18]"}
+    assert mgt1.history("failover") == ["failover: mgt2 -> mgt1 2 nodes by leader on mgt1: mgt2 is gone"]
+    assert mgt1.history(args=("other",)) == []
+    mgt1.run("nodeattrib other groups=rack")
+    ok(mgt1, "rebalance", "--unmanaged")
+    assert mgt1.history(args=("other",)) == [
+        "assigned: nodes without a manager were assigned by root on mgt1: 1 node"]
+
+    # A restore is listed for the nodes that it changes, also through their group.
+    ok(mgt1, "dump", str(tmp_path / "backup"), "--unprotected")
+    for line in ("nodeattrib other location.u=1", "nodegroupattrib rack location.row=1"):
+        mgt1.run(line)
+        ok(mgt1, "restore", str(tmp_path / "backup"), "--replace", "--yes")
+    of_node, of_group = mgt1.history("restored", args=("--changes", "other"))
+    assert of_node.startswith("restored: a restore was run by root") and of_node.endswith("other: location.u cleared")
+    assert mgt1.history("restored", args=("--changes", "n17")) == [of_group]
+
+    assert ok(mgt1, "history").err == ""
+    for _ in range(25):
+        mgt1.ask("pause")
+        mgt1.ask("resume")
+    cut = ok(mgt1, "history")
+    assert (cut.out.count("\n"), cut.err) == (50, "These are the latest 50 entries; -n 0 shows all\n")
+
+
+@pytest.mark.takes(40)
+def test_each_of_20000_nodes_is_recorded_in_small_entries(world):
+    mgt1, mgt2, _ = world.collective(3)
+    irregular = [f"x{hashlib.sha256(bytes(number)).hexdigest()[:11]}" for number in range(5000)]
+    mgt1.run("nodegroupdefine rack collective.manager=mgt2 collective.managercandidates=mgt1,mgt2,mgt3")
+    mgt1.run("nodedefine n1-n15000 groups=rack")
+    mgt1.run("nodedefine", ",".join(irregular), "groups=rack")
+    ok(mgt1, "drain", "mgt2")
+    sizes = [len(key.value) for key in world.etcd.list(world.key("history/")) if '"moves"' in key.value]
+    assert len(sizes) < 50 and max(sizes) < 8192, sizes
+    assert sum(move["nodes"] for move in moves(mgt1, "rack")) == 20000
+    managers = world.managers()
+    for node in ("n1", "n7777", "n15000", irregular[0], irregular[-1]):
+        assert moves(mgt1, node) == [{"from": "mgt2", "to": managers[node], "nodes": 1, "noderange": node}]
