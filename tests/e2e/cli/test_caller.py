@@ -1,4 +1,4 @@
-"""A command that waits ends with its caller. An interrupted ssh sends the remote command no signal; it only closes its pipes."""
+"""A command that waits ends with its caller. An interrupted ssh sends it no signal, but only closes its pipes."""
 
 import os
 import signal
