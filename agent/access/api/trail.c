@@ -57,15 +57,6 @@ static void trail_note(struct trail *t, enum history_list list, const char *item
 		(void)!noderange_list_add(&t->lists[list], item, strlen(item), &number);
 }
 
-static char *trail_fold(const struct noderange_list *list)
-{
-	CLEANUP(freep) const char **names = xcalloc(list->n, sizeof(*names));
-
-	for (size_t i = 0; i < list->n; i++)
-		names[i] = noderange_list_name(list, i);
-	return plan_fold(names, list->n, HISTORY_LIST_MAX);
-}
-
 /* Returns NULL for an empty list. The caller frees the text. */
 static char *trail_print(const struct trail *t, enum history_list which)
 {
@@ -76,7 +67,7 @@ static char *trail_print(const struct trail *t, enum history_list which)
 	if (!list->n)
 		return NULL;
 	if (which == HISTORY_NODES || which == HISTORY_NEW_NODES)
-		return trail_fold(list);
+		return history_fold(list);
 	for (size_t i = 0; i < list->n; i++) {
 		if (buf_printf(&b, "%s%s", i ? comma : "", noderange_list_name(list, i)) < 0)
 			return xasprintf("%s%s...", buf_cstr(&b), comma);

@@ -780,6 +780,8 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	restore_audit(r);
 	r->entry = command_entry(r->cmd, HISTORY_RESTORED, NULL, NULL);
 	r->entry->lists[HISTORY_WHAT] = restore_summary_join(r->summary, HISTORY_LIST_MAX);
+	r->entry->lists[HISTORY_NODES] = restore_summary_nodes(r->summary, db);
+	r->entry->lists[HISTORY_GROUPS] = restore_summary_groups(r->summary);
 	r->entry->began = db_revision(db);
 	r->entry->restores = true;
 	restore_set_outcome(r, "not completed");
