@@ -366,7 +366,6 @@ def test_members_that_do_not_start_or_join(admin):
                           ("mgt2", "Invalid token")):
         assert quoted(error) in admin.type(f"[root@mgt3]# collective join {server} -i - <<<'{token}'", FAILS)
     admin.type(f"[root@mgt3]# collective join mgt1 -i - <<<'{token}'")
-    admin.type("collective undrain mgt3")
 
 
 @pytest.mark.takes(60)
