@@ -257,7 +257,7 @@ static void PRINTF_LIKE(3, 4) say(struct decision *d, const char *id, const char
 	free(text);
 }
 
-static bool stays(const struct stopping_member *m)
+bool stopping_stays(const struct stopping_member *m)
 {
 	return m->active && !m->stops && !m->not_ready && !m->holds_stop;
 }
@@ -303,7 +303,8 @@ static int check_clients(const struct stopping *s, uint32_t gone, struct err *er
 	for (size_t i = 0; i < s->n_members; i++) {
 		const struct stopping_member *m = &s->members[i];
 
-		if (m->unreached && stays(m) && !(left & ~voters_unreached(etcd, m->unreached)) &&
+		if (m->unreached && stopping_stays(m) &&
+			!(left & ~voters_unreached(etcd, m->unreached)) &&
 			!(gone & voters_named(etcd, m->name)) &&
 			!stopping_is_cut_off(etcd, m->unreached))
 			return refuse_for_client(etcd, m, err);
@@ -358,8 +359,8 @@ static void check_moves(struct decision *d)
 	for (size_t i = 0; i < s->n_members; i++) {
 		const struct stopping_member *m = &s->members[i];
 
-		anybody |= stays(m);
-		leader |= stays(m) && m->eligible;
+		anybody |= stopping_stays(m);
+		leader |= stopping_stays(m) && m->eligible;
 		if (m->gets && m->error)
 			say(d, "hardware", "%zu %s would go to %s, which can't drive hardware: %s",
 				NODES(m->gets), m->name, m->error);
@@ -400,6 +401,22 @@ static void check_servers(struct decision *d)
 		if (m->stops && m->no_restart)
 			say(d, "no_restart", "%s (see collective status, or use --force)",
 				m->no_restart);
+	}
+}
+
+static void check_service(struct decision *d)
+{
+	const struct stopping *s = d->s;
+
+	if (!s->unserved.n)
+		return;
+	say(d, "unserved",
+		"%zu %s could not be deployed, because no other candidate serves %s: %s (see "
+		"collective check, or use --force)",
+		NODES(s->unserved.n), s->unserved.n == 1 ? "it" : "them", s->unserved.names);
+	for (size_t i = 0; i < s->n_members; i++) {
+		if (s->members[i].no_service)
+			say(d, "unserved", "%s", s->members[i].no_service);
 	}
 }
 
@@ -467,6 +484,7 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 		check_nodes(&d);
 	check_moves(&d);
 	check_servers(&d);
+	check_service(&d);
 	if (!d.refused)
 		explain_effect(&d);
 	explain_members(&d);
@@ -521,7 +539,7 @@ void stopping_tolerance(const struct stopping *s, struct stopping_tolerance *ret
 	int leaders = 0;
 
 	for (size_t i = 0; i < s->n_members; i++)
-		leaders += stays(&s->members[i]) && s->members[i].eligible;
+		leaders += stopping_stays(&s->members[i]) && s->members[i].eligible;
 	*ret = (struct stopping_tolerance){.servers = (unsigned)MAX(0, MIN(spare, leaders - 1))};
 	tolerance_try_links(s, ret);
 	tolerance_try_nodes(s, ret);

@@ -1,6 +1,7 @@
 /*
  * Decides whether some members may be stopped together: quorum has to hold, and every node that has a manager has to have
- * one afterwards. They must have no running jobs or installers, and be able to start again. What is not known counts as no.
+ * one afterwards. A node that they can deploy needs another server for that. They must have no running jobs or installers, and
+ * be able to start again. What is not known counts as no.
  *
  * A voter counts only if its etcd is in sync and the agent on its server is ready: a server that is shutting down stops the
  * agent first. Learners do not count. A drained member may take nodes, as it does in a failover.
@@ -64,8 +65,10 @@ struct stopping_member {
 	const char *error;	/* why it can't drive hardware; NULL: it can */
 	const char *unreached;	/* servers whose etcd it does not reach, with commas; may be NULL */
 	const char *no_restart; /* a sentence on why it would not start again; NULL: it would */
-	size_t gives, gets;	/* nodes that would move because their manager is gone */
-	usec_t held;		/* how long a hold-down would keep its nodes from moving */
+	const char *
+		no_service; /* a sentence on why it can't take over the unserved nodes; may be NULL */
+	size_t gives, gets; /* nodes that would move because their manager is gone */
+	usec_t held;	    /* how long a hold-down would keep its nodes from moving */
 };
 
 struct stopping_nodes {
@@ -88,6 +91,7 @@ struct stopping {
 	size_t n_members;
 	/* Nodes that would have no working manager; see enum planner_verdict. */
 	struct stopping_nodes orphaned, fixed, stranded;
+	struct stopping_nodes unserved; /* only the members that stop could deploy them */
 	/* For stopping_tolerance(): the node that the fewest members can manage, and their number. NULL: no node has a manager. */
 	const char *weakest;
 	unsigned holders;
@@ -111,6 +115,8 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
  * No member has `stops`; `gives` are all its nodes. */
 void stopping_tolerance(const struct stopping *s, struct stopping_tolerance *ret);
 
+/* True: the member can be counted on after the stop. */
+bool stopping_stays(const struct stopping_member *member);
 /* names: with commas; may be NULL. */
 bool stopping_has_name(const char *names, const char *name);
 /* Adds a name to a new string with commas, or to NULL, unless it is there. */

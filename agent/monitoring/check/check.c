@@ -592,7 +592,9 @@ static int answer_begin_files(
 	json_set(order, "folders", json_clone(folders));
 	json_set_number(order, "entries", MAX(0, MIN(entries, ENTRIES_MAX)));
 	a->request = inspector_ask(a->check->questions, order, timeout, answer_on_inspected, a);
-	if (full)
+	if (full && report_flag(question, "local"))
+		a->unreached = json_new_object();
+	else if (full)
 		answer_connect(a, timeout);
 	return 0;
 }

@@ -7,7 +7,8 @@
  *     {"service":"names","seconds":8,"manager":"mgt2"}      see check/name_survey.h
  *
  * The answer is the report of check/inspect.h. With "full" it also has "version", "confluent", "silence", and "unreached":
- * {MEMBER:WHY}. With "no_offers" (check/offers.h) the member takes no part in deployment.
+ * {MEMBER:WHY}, which is not tested if the question has "local". With "no_offers" (check/offers.h) the member takes no part in
+ * deployment.
  *
  * Where confluent is set up, the cheap tests also run every CHECK_PERIOD, and their problems are findings of
  * this member. These and both kinds of questions have one process each (check/inspector.h), so a check outlives the member.

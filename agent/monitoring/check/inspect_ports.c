@@ -99,7 +99,7 @@ struct web {
 	struct http *http;
 	struct http_tls tls;
 	unsigned open;
-	bool reached;
+	bool reached, answered;
 	bool api_failed, uuid_failed; /* a problem names that path already */
 	struct floating floating;
 	const char *rejected;	  /* one of them at which the certificate was */
@@ -157,6 +157,7 @@ static void web_on_done(const struct http_response *response, void *arg)
 		web_report_error(r, response->why);
 	else if (!*w->unreached.text)
 		err_set(&w->unreached, 0, "%s", response->why);
+	w->answered |= response->status != 0;
 	w->reached |= response->status || response->sent || response->rc == -EPROTO;
 	if (--w->open == 0)
 		loop_stop(w->loop);
@@ -260,6 +261,7 @@ static void ports_try_web(struct inspection *in, const struct address_list *addr
 	if ((w.open && loop_run(w.loop, &w.unreached) < 0) || (!w.reached && *w.unreached.text))
 		inspect_problem(in, "web", "%s", w.unreached.text);
 	web_check_floating(&w);
+	json_set_bool(in->report, "rejected", !w.answered && json_get(in->problems, "certificate"));
 	cert_free(w.certificate);
 	http_free(w.http);
 	loop_free(w.loop);

@@ -6,7 +6,8 @@
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
  * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h), and has
- * them test their next start (command/roll_call.h). Meanwhile all members resolve the names of the BMCs (command/move_advice.h).
+ * them test their next start (command/roll_call.h). Meanwhile all members resolve the names of the BMCs (command/move_advice.h), and
+ * those that share nodes with them test whether they could deploy these (check/service_survey.h).
  * It requests new verdicts on etcd's servers (etcd/health.h), and asks the other members (members/readiness.h). Then it scans
  * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
  */
@@ -18,6 +19,7 @@
 
 #include "channel/fanout.h"
 #include "check/name_survey.h"
+#include "check/service_survey.h"
 #include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -55,7 +57,7 @@ struct can_stop {
 	struct readiness *others; /* the active members that are to stay */
 	size_t n_others;
 	struct fanout *asking; /* the others */
-	bool force;	       /* running jobs and errors of the next start are ignored */
+	bool force;	       /* jobs, deployment and the next start are ignored */
 	struct jobs *jobs;     /* owns facts.busy */
 	struct etcd_health_request *round;
 	struct loop_timer *next_round;
@@ -67,7 +69,8 @@ struct can_stop {
 	json *warnings;
 	struct roll_call *starts;
 	struct name_survey *names;
-	unsigned questions; /* of jobs, starts and names, those that are open */
+	struct service_survey *services;
+	unsigned questions; /* of jobs, starts, names and services, those that are open */
 };
 
 static void can_stop_end_polls(struct can_stop *w)
@@ -86,6 +89,7 @@ void can_stop_free(struct can_stop *w)
 	jobs_free(w->jobs);
 	roll_call_free(w->starts);
 	name_survey_free(w->names);
+	service_survey_free(w->services);
 	node_scan_free(w->scan);
 	for (size_t i = 0; i < w->n_others; i++)
 		free(w->others[i].unreached);
@@ -93,6 +97,7 @@ void can_stop_free(struct can_stop *w)
 	free((char *)w->facts.orphaned.names);
 	free((char *)w->facts.fixed.names);
 	free((char *)w->facts.stranded.names);
+	free((char *)w->facts.unserved.names);
 	free(w);
 }
 
@@ -223,6 +228,18 @@ static void nodes_facts(
 	free((void *)names);
 }
 
+static void unserved_facts(struct can_stop *w, struct stopping_member *members)
+{
+	CLEANUP(freep) const char **names = NULL;
+	struct stopping_nodes *unserved = &w->facts.unserved;
+
+	if (w->services)
+		unserved->n =
+			service_survey_judge(w->services, members, w->facts.n_members, &names);
+	if (unserved->n)
+		unserved->names = row_names_text(names, unserved->n);
+}
+
 static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct can_stop *w = arg;
@@ -259,6 +276,7 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
 	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
 	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
+	unserved_facts(w, members);
 	can_stop_answer(w);
 }
 
@@ -436,7 +454,9 @@ static void can_stop_begin(struct command *cmd)
 			can_stop_go(cmd);
 		return;
 	}
-	w->questions += 2;
+	w->services = service_survey_new(
+		cmd->env->check, w->without, w->n_named, can_stop_on_named_answered, w);
+	w->questions += w->services ? 3 : 2;
 	w->starts = roll_call_new(
 		cmd->env, w->without, w->n_named, false, can_stop_on_named_answered, w);
 	w->jobs = jobs_new(cmd, w->without, w->n_named, JOBS_ALL, can_stop_on_jobs, w);

@@ -91,7 +91,7 @@ def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
     for profile in ("image", "genesis"):
         begin(site, profile, server, profile)
     arm(site, "a2", ALL)
-    arm(site, "tied", "collective.managercandidates=mgt2")
+    arm(site, "tied", ALL)
     second, tied = Installer("a2", first.uuid), Installer("tied", first.uuid)
     wait_recorded(site, server, "a1")
     busy = ["1 node is installing from mgt2: a1 (wait up to 60 min, or use --force)"]
@@ -104,7 +104,11 @@ def test_a_stop_ends_boot_offers_and_waits_for_installers(site):
     assert second.step("offer", server)
     assert reasons(mgt1, "drain", "mgt2", "--stop") == busy
     wait_until(lambda: second.ask(server, "offer") is False, "the offers to end")
-    assert not second.step("search", server) and second.step("offer", site.servers[0]) and tied.step("offer", server)
+    assert not second.step("search", server) and second.step("offer", site.servers[0])
+    mgt1.run("nodeattrib tied collective.managercandidates=mgt2")
+    wait_until(lambda: tied.ask(server, "offer"), "an offer for the node that has no other candidate")
+    assert "no other candidate serves it: tied" in reasons(mgt1, "drain", "mgt2", "--stop")[0]
+    mgt1.run(f"nodeattrib tied {ALL}")
     assert first.step("staged", server)
     assert reasons(mgt1, "drain", "mgt2", "--stop") == busy
     assert first.step("complete", server)

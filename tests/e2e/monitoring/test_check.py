@@ -247,6 +247,37 @@ def test_services_are_asked_what_a_node_asks(dep):
     assert finding["text"].endswith("nothing is listening on port 443")
 
 
+def test_the_last_candidate_that_serves_a_node_is_not_stopped(dep):
+    def refusal(*options):
+        answer = json.loads(two.agent.collective("status", "--can-stop", "mgt1", "--json", *options).out)
+        return "\n".join(f"{reason['id']}: {reason['text']}" for reason in answer["reasons"])
+
+    one, two, three = dep.servers
+    one.agent.run("nodedefine any")
+    one.agent.run("nodedefine rack collective.managercandidates=mgt1,mgt2 deployment.useinsecureprotocols=firmware")
+    one.agent.run("nodedefine other collective.managercandidates=mgt2,mgt3")
+    try:
+        assert one.agent.collective("status", "--wait", "--ignore", "unmanaged").rc == 0
+        two.close(69)
+        assert re.search(r"^unserved: 1 node .*: rack .*\n.* PXE from mgt2", refusal())
+        two.close(443)
+        three.api = 503
+        assert re.search(r"^unserved: 2 nodes .*: any,rack .*\n.* of mgt2 .*refused.*\n.* of mgt3 .*503$", refusal())
+        answer = one.agent.collective("drain", "mgt1", "--stop")
+        assert answer.rc == 1 and "no other candidate serves them" in answer.out + answer.err, answer
+        assert refusal("--force") == ""
+        three.api = None
+        three.show_certificate(one)
+        assert "reject the certificate of the web server of mgt3" in refusal()
+        one.close(443)
+        assert refusal() == "", "a server that does not serve either may be rebooted"
+        for server in dep.servers:
+            server.serve()
+        wait_until(lambda: refusal() == "", "the stop to be allowed")
+    finally:
+        one.agent.run("noderemove any,rack,other")
+
+
 @pytest.mark.stand_in
 def test_a_port_at_which_confluent_does_not_listen_is_named(stand_ins):
     one, _, three = stand_ins.servers

@@ -97,6 +97,11 @@ static const struct {
 		"no_member not_ready ", "c is not ready: it is stopping"},
 	{{HEALTHY}, {{UP("a"), .stops = true}, {UP("b")}, {UP("d"), .not_ready = "it is stopping"}},
 		"", "d is not ready"},
+	{{HEALTHY, .unserved = {1, "n1"}}, .reasons = "unserved ",
+		"1 node could not be deployed, because no other candidate serves it: n1"},
+	{{HEALTHY, .drains = true, .unserved = {2, "n[1:2]"}},
+		{{UP("a"), .stops = true}, {UP("b"), .no_service = "b has no web server"}},
+		"unserved unserved ", "or use --force)\nb has no web server\n"},
 	/* stops that others hold, and drain --stop */
 	{{THREE(STOPS("a"), IS("b", WORKS), IS("c", HOLDS_STOP))},
 		{{UP("a"), .stops = true}, {UP("b")},
