@@ -15,11 +15,13 @@
 #include "check/bmc_names.h"
 #include "check/inspector.h"
 #include "check/offers.h"
+#include "check/start_watch.h"
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "database/database.h"
 #include "findings/findings.h"
 #include "hardware/hardware.h"
+#include "hardware/setup.h"
 #include "identity/identity.h"
 #include "installers/recorder.h"
 #include "io/loop.h"
@@ -31,6 +33,7 @@
 struct check {
 	struct check_env env;
 	struct inspector *questions, *names, *periodic;
+	struct start_watch *start;
 	struct list answers;
 	unsigned n_answers;
 	struct connections *connections; /* NULL: no run is under way */
@@ -182,10 +185,16 @@ static void check_on_inspected(const json *report, void *arg)
 	check->offers = offers_new(&check->env, report, check_on_report, check);
 }
 
-static void check_on_timer(void *arg)
+static bool check_test_start(struct check *check, usec_t since, bool for_stop)
 {
-	struct check *check = arg;
+	const bool applies = check_has_confluent(check) && setup_can_rehearse(check->env.rt->conf);
 
+	return start_watch_refresh(
+		check->start, applies ? check_order(check) : NULL, since, for_stop);
+}
+
+static void check_inspect(struct check *check)
+{
 	loop_timer_after(check->timer, CHECK_PERIOD);
 	if (!check_has_confluent(check)) {
 		check->facts_at = loop_now(check->env.rt->loop);
@@ -198,6 +207,14 @@ static void check_on_timer(void *arg)
 	}
 }
 
+static void check_on_timer(void *arg)
+{
+	struct check *check = arg;
+
+	check_inspect(check);
+	check_test_start(check, loop_now(check->env.rt->loop), false);
+}
+
 bool check_shared_files_hang(const struct check *check)
 {
 	return check->timed_out && status_is_common(check->env.status, FINDING_FILES_UNREADABLE);
@@ -206,8 +223,13 @@ bool check_shared_files_hang(const struct check *check)
 bool check_refresh(struct check *check, usec_t since)
 {
 	if (check->facts_at < since)
-		check_on_timer(check);
-	return check->facts_at >= since;
+		check_inspect(check);
+	return check_test_start(check, since, false) && check->facts_at >= since;
+}
+
+bool check_refresh_start(struct check *check, usec_t since)
+{
+	return check_test_start(check, since, true);
 }
 
 static void check_on_profiles(const json *report, void *arg)
@@ -246,6 +268,7 @@ struct check *check_new(const struct check_env *env)
 	check->questions = inspector_new(env->rt->loop, argv);
 	check->names = inspector_new(env->rt->loop, argv);
 	check->periodic = inspector_new(env->rt->loop, argv);
+	check->start = start_watch_new(&check->env, argv);
 	check->timer = loop_timer_new(env->rt->loop, "check", check_on_timer, check);
 	list_init(&check->answers);
 	return check;
@@ -262,6 +285,7 @@ void check_free(struct check *check)
 		return;
 	inspector_cancel(check->request);
 	offers_free(check->offers);
+	start_watch_free(check->start);
 	inspector_free(check->names);
 	inspector_free(check->periodic);
 	inspector_free(check->questions);

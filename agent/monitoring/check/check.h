@@ -11,7 +11,8 @@
  * deployment.
  *
  * Where confluent is set up, the cheap tests also run every CHECK_PERIOD, and their problems are findings of
- * this member. These and both kinds of questions have one process each (check/inspector.h), so a check outlives the member.
+ * this member. These, confluent's next start (check/start_watch.h) and both kinds of questions have one process each
+ * (check/inspector.h), so a check outlives the member.
  */
 #ifndef CHECK_CHECK_H
 #define CHECK_CHECK_H
@@ -52,6 +53,8 @@ void check_attach(struct check *check);
 void check_detach(struct check *check);
 /* As status_refresh(), for the cheap tests. */
 bool check_refresh(struct check *check, usec_t since);
+/* The same for confluent's next start alone, before a stop. */
+bool check_refresh_start(struct check *check, usec_t since);
 /* The same for recorder_is_diskless(), also on a server whose confluent is not set up yet. */
 bool check_refresh_profiles(struct check *check, usec_t since);
 /* True: the last of these tests has timed out, and another member, if there is one, can't read its files either. */

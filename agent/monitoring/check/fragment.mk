@@ -4,7 +4,8 @@ agent_libagent_a_SOURCES += \
 	%D%/check.c %D%/check.h \
 	%D%/differences.c %D%/differences.h \
 	%D%/inspect.c %D%/inspect.h \
-	%D%/inspect_keys.c %D%/inspect_ports.c %D%/inspect_site.c %D%/inspect_tree.c \
+	%D%/inspect_keys.c %D%/inspect_ports.c %D%/inspect_site.c \
+	%D%/inspect_start.c %D%/inspect_tree.c \
 	%D%/inspection.c %D%/inspection.h \
 	%D%/inspector.c %D%/inspector.h \
 	%D%/name_survey.c %D%/name_survey.h \
@@ -12,5 +13,6 @@ agent_libagent_a_SOURCES += \
 	%D%/pending.c %D%/pending.h \
 	%D%/resolver.c %D%/resolver.h \
 	%D%/service_survey.c %D%/service_survey.h \
+	%D%/start_watch.c %D%/start_watch.h \
 	%D%/survey.c %D%/survey.h \
 	%D%/web_config.c %D%/web_config.h

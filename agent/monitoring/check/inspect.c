@@ -125,6 +125,8 @@ int inspect_run(void)
 	in.problems = json_set(report, "problems", json_new_object());
 	if (json_is_object(json_at(order, "names")))
 		json_set(report, "addresses", resolver_run(json_at(order, "names"), in.until));
+	else if (order_has(&in, "start"))
+		inspect_start(&in);
 	else if (conf_check_owner(CONF_HARDWARE_FILES, in.files, &err) == 0)
 		inspect_all(&in);
 	else

@@ -14,6 +14,8 @@
  *     opened                   from an earlier report: these SSH keys need not be opened again
  *     folders, entries         list these folders, "" for the top, with at most so many entries in all
  *     names                    only resolve these, and report them as `addresses` (check/resolver.h)
+ *     start, stamp             only test confluent's next start, unless its files still have that `stamp` of an earlier report.
+ *                              `rehearsed` says that it was tested
  *
  * An order with `folders` but without `full` asks for the listings only. The report:
  *

@@ -42,5 +42,7 @@ void inspect_floating(struct inspection *in);
 /* full: it also sends requests, and tries the ports for UDP. */
 void inspect_ports(struct inspection *in, bool full);
 void inspect_tree(struct inspection *in);
+/* It runs alone. */
+void inspect_start(struct inspection *in);
 
 #endif

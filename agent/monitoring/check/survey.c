@@ -183,7 +183,8 @@ static void judge_setups(const struct check_survey *s, struct findings *list)
 		const struct finding *f = &g.findings.at[i];
 		enum finding_id id = finding_find(f->id);
 
-		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_PORT)
+		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_START ||
+			id == FINDING_CONFLUENT_PORT)
 			findings_add_clone(list, f)->level = finding_rows[id].level;
 	}
 }

@@ -345,7 +345,7 @@ static bool status_prevents_start(const struct gather *g, const struct finding *
 
 	/* A site that silences these starts the units in some other way, or does without them. */
 	if (id == FINDING_UNIT_DISABLED || id == FINDING_UNIT_MASKED ||
-		id == FINDING_CONFLUENT_SETUP)
+		id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_START)
 		return !finding->silenced && !findings_is_silenced(g->facts.silence, finding->id);
 	return id == FINDING_FILES || id == FINDING_CONFIG_INVALID || id == FINDING_NEXT_START;
 }

@@ -31,7 +31,8 @@ struct roll_call {
 
 static json *roll_call_answer(const struct command_env *env, usec_t since, bool all)
 {
-	bool inspected = !all || check_refresh(env->check, since);
+	bool inspected =
+		all ? check_refresh(env->check, since) : check_refresh_start(env->check, since);
 
 	if (status_refresh(env->status, since, all) && inspected)
 		return status_own_json(env->status);

@@ -18,6 +18,18 @@ import socket, ssl
 remote = ssl._create_unverified_context().wrap_socket(socket.create_connection(("mgt2", 13001), 5))
 assert b"Confluent -- v" in remote.makefile("rb").read(22)'
 """
+RULES = "echo 'deniedbyrole: {Operator: {delete: [/node*]}}' >authorization.yaml"
+# A change in /etc/confluent, and a part of the refusal; "": confluent would start.
+START_FILES = {
+    r"printf 'deniedbyrole: {}\t# none\n' >authorization.yaml": "cannot start any token",
+    f"{RULES}; chmod 600 authorization.yaml": "Permission denied",
+    f"{RULES}; chmod 640 authorization.yaml": "Permission denied",
+    f"{RULES}; chmod 640 authorization.yaml; chgrp confluent authorization.yaml": "",
+    r"printf '[log]\n[log]\n' >>service.cfg": "section 'log' already exists",
+    r"printf '[log]\nwhen = daily\n' >>service.cfg": "Invalid rollover interval",
+    r"printf '[globals]\nlogdirectory = /var/log/100%%\n' >>service.cfg": "'%' must be followed",
+    "echo '# f\u00fcr sp\u00e4ter' >>service.cfg": "",
+}
 
 
 class TwoServers(Room):
@@ -97,6 +109,29 @@ def test_a_lost_setup_refuses_the_stop_until_its_remedy_is_followed(site, event,
     finding = wait_for(mgt1, "confluent_setup")
     assert "confluent_setup" in [row["id"] for row in warnings(mgt1, "check")]
     follow(site, finding)
+
+
+@pytest.mark.takes(60)
+def test_confluents_own_python_judges_its_files(site):
+    def refusal():
+        answer = json.loads(mgt1.login("collective status --can-stop mgt2 --json")[1])
+        text = "".join(reason["text"] for reason in answer["reasons"] if reason["id"] == "no_restart")
+        assert "timed out" not in text
+        return [text]
+
+    wait_until_well(site)
+    mgt1, mgt2 = site.servers.values()
+    mgt2.type("cp -p /etc/confluent/service.cfg /root")
+    for line, error in START_FILES.items():
+        mgt2.type(f"cd /etc/confluent; {line}")
+        found, = wait_until(refusal, "a verdict")
+        assert error in found if error else not found, (line, found)
+        mgt2.type("cd /etc/confluent; rm -f authorization.yaml; cp -p /root/service.cfg .")
+    mgt2.type("echo [socket] >>/etc/confluent/service.cfg")
+    wait_for(mgt1, "confluent_start")
+    assert "confluent_start" in [row["id"] for row in warnings(mgt1, "check")]
+    mgt2.type("cp -p /root/service.cfg /etc/confluent")
+    wait_until_well(site)
 
 
 @pytest.mark.takes(40)
