@@ -16,13 +16,11 @@ struct followers_row {
 static void row_read(struct followers_row *row, const struct store_kv *status)
 {
 	CLEANUP(json_freep) json *record = NULL;
-	const char *site;
 
 	row->revision = status->mod_revision;
 	row->followed = json_parse(status->value, status->value_len, &record, NULL) == 0 &&
 			json_get(record, "site");
-	site = json_text(json_get(record, "site"));
-	row->deploys = site && *site && !text_eq(site, SITE_NONE);
+	row->deploys = facts_site_deploys(json_text(json_get(record, "site")));
 }
 
 static struct followers_row *followers_row(struct followers *followers, const char *key)

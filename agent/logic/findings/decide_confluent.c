@@ -1,5 +1,5 @@
 /*
- * What the members that have confluent must agree on: versions, keys, and who holds a floating address.
+ * What the members that have confluent must agree on: versions, keys, roles, and who holds a floating address.
  */
 #include "config.h"
 #include "findings/decide.h"
@@ -12,6 +12,11 @@
 #define NAMED_MAX  4 /* members for each value */
 #define VALUES_MAX 6
 
+bool facts_site_deploys(const char *site)
+{
+	return site && *site && !text_eq(site, SITE_NONE);
+}
+
 /* NULL: the member has no such value. at: its offset in struct member_facts. */
 static const char *value_of(const struct member_facts *m, size_t at)
 {
@@ -20,13 +25,14 @@ static const char *value_of(const struct member_facts *m, size_t at)
 	return m->active && value && *value ? value : NULL;
 }
 
-static int describe_value(
-	struct buf *b, const struct facts *facts, size_t at, const char *value, bool shown)
+/* sets: how many checksums have been described. */
+static int describe_value(struct buf *b, const struct facts *facts, size_t at, const char *value,
+	bool shown, size_t sets)
 {
 	size_t n = 0;
 	int rc = shown || text_eq(value, SITE_NONE)
 			 ? buf_printf(b, "%.40s on", value)
-			 : buf_str(b, b->len ? "another on" : "one set on");
+			 : buf_str(b, sets ? "another on" : "one set on");
 
 	for (size_t i = 0; i < facts->n_members && rc == 0; i++) {
 		if (text_eq(value_of(&facts->members[i], at), value) && n++ < NAMED_MAX)
@@ -39,7 +45,7 @@ static int describe_value(
 static bool describe(struct buf *b, const struct facts *facts, size_t at, bool shown)
 {
 	const char *values[VALUES_MAX];
-	size_t n = 0;
+	size_t n = 0, sets = 0;
 	int rc = 0;
 
 	for (size_t i = 0; i < facts->n_members && n < VALUES_MAX; i++) {
@@ -54,7 +60,8 @@ static bool describe(struct buf *b, const struct facts *facts, size_t at, bool s
 	for (size_t k = 0; k < n && rc == 0; k++) {
 		rc = buf_str(b, k ? "; " : "");
 		if (rc == 0)
-			rc = describe_value(b, facts, at, values[k], shown);
+			rc = describe_value(b, facts, at, values[k], shown, sets);
+		sets += !text_eq(values[k], SITE_NONE);
 	}
 	return n > 1;
 }
@@ -80,6 +87,32 @@ void decide_site_differs(const struct facts *facts, enum finding_id id, struct f
 
 	if (describe(&b, facts, offsetof(struct member_facts, site), false))
 		findings_add(list, id, NULL, 0, buf_cstr(&b));
+}
+
+void decide_roles_differ(const struct facts *facts, enum finding_id id, struct findings *list)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(FINDING_TEXT_MAX);
+
+	if (describe(&b, facts, offsetof(struct member_facts, roles), false))
+		findings_add(list, id, NULL, 0, buf_cstr(&b));
+}
+
+void decide_keepalived_missing(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct dependencies *d = &f->depends;
+	CLEANUP(freep) char *detail = NULL;
+
+	if (f->own.keepalived || !facts_site_deploys(f->own.site))
+		return;
+	if (d->keepalived_peer) {
+		detail = xasprintf("runs on %s", d->keepalived_peer);
+		findings_add(list, id, f->name, 0, detail);
+	} else if (d->keepalived_mark) {
+		finding_set_local_remedy(findings_add(list, id, f->name, 0, "did before"),
+			"On %s, set it up as in deployment.md, and run systemctl enable --now "
+			"keepalived; if the site has given up its floating addresses, remove %s",
+			f->name, d->keepalived_mark);
+	}
 }
 
 void decide_floating_unheld(const struct facts *f, enum finding_id id, struct findings *list)

@@ -314,6 +314,15 @@ void decide_hook_refused(const struct facts *f, enum finding_id id, struct findi
 		findings_add(list, id, f->name, f->depends.hooks_refused, f->depends.hook_refused);
 }
 
+void decide_hook_missing(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	const struct dependencies *d = &f->depends;
+
+	if (d->hooks_missing)
+		findings_add_named(
+			list, id, f->name, d->hooks_missing, d->hook_missing, d->hook_owner);
+}
+
 void decide_hook_backlog(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	if (longer(f->depends.hook_delay, HOOK_DELAY_MAX))

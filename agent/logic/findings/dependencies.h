@@ -107,6 +107,11 @@ struct dependencies {
 	const char *hook_error, *hook_program;
 	size_t hooks_failed;
 	usec_t hook_delay;
+	size_t hooks_missing;
+	const char *hook_missing, *hook_owner; /* one of them, and a member that has it */
+
+	const char *keepalived_peer; /* a member like this one that runs it */
+	const char *keepalived_mark; /* the file which shows that it has run here */
 
 	const char *hardware_error; /* unless an outage has it */
 	usec_t hardware_error_age;

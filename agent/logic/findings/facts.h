@@ -14,13 +14,17 @@
 
 enum etcd_role { ETCD_ROLE_NONE, ETCD_ROLE_LEARNER, ETCD_ROLE_VOTER, ETCD_ROLE_EXTERNAL };
 
-/* member_facts.site of a member whose confluent could deploy, but has no keys. */
+/* member_facts.site of a member whose confluent could deploy, but has no keys; and its `roles` without the file. */
 #define SITE_NONE "none"
+
+/* True: a member with that member_facts.site has the keys that nodes trust. */
+bool facts_site_deploys(const char *site);
 
 struct member_facts {
 	const char *name, *address, *version, *confluent;
 	const char *listen;	   /* its status.listen */
 	const char *pyghmi, *site; /* its version; a checksum of the keys that nodes trust */
+	const char *roles;	   /* a checksum of authorization.yaml */
 	bool active;		   /* without quorum: as last known */
 	bool eligible;		   /* to lead, and to be a voter */
 	bool draining, holds_stop;
@@ -117,12 +121,15 @@ struct etcd_facts {
 struct own_facts {
 	const char *error; /* of the member */
 	const char *etcd_options, *saved_cache, *disk_error, *guard_error;
-	const char *confluent;		    /* its version */
-	const char *listen, *pyghmi, *site; /* as in struct member_facts */
+	const char *confluent;			    /* its version */
+	const char *listen, *pyghmi, *site, *roles; /* as in struct member_facts */
 	const char *unreached;
 	const char *floating,
 		*floating_held;	     /* the addresses that it expects, and holds, with commas */
 	const char *address_missing; /* with the substitute, if it uses one */
+	const char *hooks; /* their paths in hooks.d, with commas; NULL: not known, or too many */
+	bool hardware;	   /* it is set up to drive hardware */
+	bool keepalived;   /* it runs, with this package's health script */
 	bool behind;
 };
 

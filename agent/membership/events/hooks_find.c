@@ -34,6 +34,7 @@ static void list_free(char **list, size_t n)
 void hooks_programs_done(struct hooks_programs *programs)
 {
 	list_free(programs->paths, programs->n);
+	list_free(programs->names, programs->n_names);
 	list_free(programs->refused, programs->n_refused);
 	list_free(programs->misnamed, programs->n_misnamed);
 	*programs = (struct hooks_programs){0};
@@ -81,10 +82,12 @@ static void hooks_find_add_program(struct hooks_programs *programs, const char *
 	char *resolved = NULL;
 	int rc = hooks_find_check(path, &resolved, &err);
 
-	if (rc == 0)
+	if (rc == 0) {
 		hooks_find_add(&programs->paths, &programs->n, resolved);
-	else if (rc != -ENOENT)
+		hooks_find_add(&programs->names, &programs->n_names, xstrdup(path));
+	} else if (rc != -ENOENT) {
 		hooks_find_refuse(programs, xstrdup(err.text));
+	}
 }
 
 /* ---- folders ---- */

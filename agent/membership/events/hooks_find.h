@@ -21,6 +21,8 @@ struct worker_job;
 struct hooks_programs {
 	char **paths; /* the programs to run, without symbolic links */
 	size_t n;
+	char **names; /* their paths as they were found */
+	size_t n_names;
 	char **refused; /* texts that name a program that is not run, and why */
 	size_t n_refused;
 	char **misnamed; /* the same for files whose name resembles an event's */

@@ -344,9 +344,7 @@ size_t service_survey_judge(struct service_survey *s, struct stopping_member *me
 static bool site_deploys(const struct gather *status)
 {
 	for (size_t i = 0; i < status->facts.n_members; i++) {
-		const char *site = status->facts.members[i].site;
-
-		if (site && *site && !text_eq(site, SITE_NONE))
+		if (facts_site_deploys(status->facts.members[i].site))
 			return true;
 	}
 	return false;

@@ -81,6 +81,7 @@ static void check_units(bool builtin_etcd, bool confluent, bool follows, struct 
 		{"httpd.service", follows, .if_running = true},
 		{"apache2.service", follows, .if_running = true},
 		{"nginx.service", follows, .if_running = true},
+		{"keepalived.service", follows, .if_running = true},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {

@@ -237,7 +237,7 @@ void dependency_watch_gather(struct dependency_watch *w, struct gather *g)
 	d->roles_error = logins_rules_error(api_server_logins(w->env->api));
 	d->roles_mistake = logins_rules_mistake(api_server_logins(w->env->api));
 	neighbours_facts(w->neighbours, d);
-	local_files_facts(w->files, d);
+	local_files_facts(w->files, &g->facts);
 	watch_writes(w, g);
 	watch_links(w, g);
 	watch_quota(w, g);

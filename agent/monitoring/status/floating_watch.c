@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/writes.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"
@@ -12,6 +14,7 @@
 #include "identity/address.h"
 #include "identity/floating.h"
 #include "io/loop.h"
+#include "io/worker.h"
 #include "member/member.h"
 #include "model/keys.h"
 #include "status/gather.h"
@@ -20,10 +23,13 @@
 #define SETTLE (15 * USEC_PER_SEC)
 /* The comparison is quadratic. A site has about three addresses for each of three servers in a rack. */
 #define HOLDINGS_MAX 2048
+#define MARK	     "floating"
 
 struct floating_watch {
 	json *named;
 	struct holders holders;
+	bool expected; /* this server has had addresses at the last evaluation */
+	bool marked;   /* the file was written since keepalived has started */
 };
 
 /* ---- this server ---- */
@@ -34,7 +40,29 @@ void floating_watch_set_named(struct floating_watch *w, const json *named)
 	w->named = named ? json_clone(named) : NULL;
 }
 
-void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
+static void watch_keep_mark(struct floating_watch *w, struct gather *g)
+{
+	const struct runtime *rt = g->env->rt;
+	const struct own_facts *own = &g->facts.own;
+	const char *path = gather_keep(g, file_join(rt->conf->paths.config_dir, MARK));
+	struct writes *writes = NULL;
+
+	if (own->keepalived && !w->marked) {
+		writes = writes_new();
+		writes_replace(writes, path, own->floating, strlen(own->floating), 0600);
+	} else if (w->expected && !own->floating) {
+		writes = writes_new();
+		writes_remove(writes, path);
+	} else if (!own->keepalived && facts_site_deploys(own->site) && file_exists(path)) {
+		g->facts.depends.keepalived_mark = path;
+	}
+	if (writes)
+		worker_write(rt->worker, writes, NULL, NULL);
+	w->marked = own->keepalived;
+	w->expected = own->floating != NULL;
+}
+
+static void watch_gather_addresses(const struct floating_watch *w, struct gather *g)
 {
 	struct own_facts *own = &g->facts.own;
 	CLEANUP(address_survey_freep) struct address_survey *kernel = NULL;
@@ -45,6 +73,7 @@ void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
 	floating_read_active(&floating);
 	if (!floating.for_nodes)
 		floating.n = 0;
+	own->keepalived = floating.n && floating_keepalived_runs();
 	json_foreach (it, w->named) {
 		if (json_text(it))
 			floating_add(&floating, json_text(it));
@@ -59,6 +88,12 @@ void floating_watch_gather_own(const struct floating_watch *w, struct gather *g)
 	}
 	own->floating = gather_keep(g, expected);
 	own->floating_held = gather_keep(g, held);
+}
+
+void floating_watch_gather_own(struct floating_watch *w, struct gather *g)
+{
+	watch_gather_addresses(w, g);
+	watch_keep_mark(w, g);
 }
 
 /* ---- all members ---- */

@@ -10,6 +10,7 @@ agent_libagent_a_SOURCES += \
 	%D%/next_access.c %D%/next_access.h \
 	%D%/next_start.c %D%/next_start.h \
 	%D%/parts.h \
+	%D%/peer_setups.c %D%/peer_setups.h \
 	%D%/share.c %D%/share.h \
 	%D%/startup.c %D%/startup.h \
 	%D%/status.c %D%/status.h \

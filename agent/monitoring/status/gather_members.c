@@ -90,6 +90,7 @@ void gather_own(struct gather *g)
 	replica_status(replica, &cache);
 	f->own.disk_error = gather_nonempty(cache.trouble);
 	f->own.confluent = hardware_version(g->env->parts->hardware);
+	f->own.hardware = hardware_is_set_up(g->env->parts->hardware);
 	f->own.unreached =
 		gather_keep(g, etcd_health_unusable(health_table(g->env->parts->health)));
 	f->own.guard_error = gather_guard_error(g);
@@ -156,6 +157,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		.listen = self ? g->facts.own.listen : NULL,
 		.pyghmi = self ? g->facts.own.pyghmi : NULL,
 		.site = self ? g->facts.own.site : NULL,
+		.roles = self ? g->facts.own.roles : NULL,
 		.unreached = self ? g->facts.own.unreached : NULL,
 		.behind = self && g->facts.own.behind,
 		.active = r->is_active || (runs && !g->facts.quorum),

@@ -2,12 +2,16 @@
 #include "status/local_files.h"
 
 #include <errno.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "base/buf.h"
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
@@ -15,7 +19,7 @@
 #include "events/hooks.h"
 #include "events/hooks_find.h"
 #include "events/hooks_results.h"
-#include "findings/dependencies.h"
+#include "findings/facts.h"
 #include "hardware/hardware.h"
 #include "hardware/setup.h"
 #include "identity/identity.h"
@@ -32,6 +36,9 @@
 #define PERIOD	  (10 * USEC_PER_SEC)
 #define AGAIN	  (2 * USEC_PER_SEC)
 #define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
+/* They are shared with the other members. */
+#define HOOK_NAMES_MAX 4096
+#define ROLES_MAX      ((size_t)256 << 10)
 
 enum { PEM_CLIENT, PEM_CA, PEMS };
 
@@ -40,6 +47,9 @@ struct poll {
 	struct local_files *files; /* not for the thread */
 	char *folders[DISKS];	   /* NULL: not used */
 	char *pem_paths[PEMS];
+	char *roles_path;
+	const char
+		*unused_hooks; /* a folder that is easily mistaken for the right one; NULL: none */
 	struct hooks_failure
 		*failures; /* afterwards: those whose programs have not changed have no event */
 	size_t n_failures;
@@ -53,6 +63,9 @@ struct poll {
 		struct boot_units units;
 		struct err hook_refused;
 		size_t hooks_refused;
+		char hooks[HOOK_NAMES_MAX]; /* as in struct own_facts, if hooks_listed */
+		bool hooks_listed;
+		char roles[sizeof("0123456789abcdef")]; /* likewise; "": it can't be read */
 		bool confluent;
 	} found;
 	struct buf pems[PEMS];
@@ -131,15 +144,53 @@ static void poll_note_refused(struct found *found, char *const *texts, size_t n)
 	}
 }
 
+static void poll_note_names(
+	struct found *found, const struct hooks_programs *programs, const char *folder)
+{
+	for (size_t i = 0; i < programs->n_names && found->hooks_listed; i++) {
+		const size_t len = strlen(found->hooks), room = sizeof(found->hooks) - len;
+		const char *name = programs->names[i] + strlen(folder) + strlen("/");
+		const int n = snprintf(found->hooks + len, room, "%s%s", len ? "," : "", name);
+
+		found->hooks_listed = (size_t)n < room;
+	}
+}
+
+static void poll_unused_hooks(struct poll *p, const char *folder)
+{
+	CLEANUP(freep) char *pattern = xasprintf("%s/{*,*.d/*}", p->unused_hooks);
+	CLEANUP(freep) char *used = realpath(folder, NULL);
+	CLEANUP(freep) char *unused = realpath(p->unused_hooks, NULL);
+	glob_t found = {0};
+
+	/* One may be a link to the other. */
+	if (!unused || text_eq(used, unused))
+		return;
+	(void)glob(pattern, GLOB_BRACE | GLOB_MARK, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		const char *path = found.gl_pathv[i];
+		CLEANUP(freep)
+		char *text = xasprintf("%s is in the wrong folder: move it to %s", path, folder);
+
+		if (path[strlen(path) - 1] != '/')
+			poll_note_refused(&p->found, &text, 1);
+	}
+	globfree(&found);
+}
+
 static void poll_hooks(struct poll *p)
 {
 	CLEANUP(freep) char *folder = file_join(p->folders[DISK_CONFIG], "hooks.d");
 
+	if (p->unused_hooks)
+		poll_unused_hooks(p, folder);
+	p->found.hooks_listed = true;
 	for (const char *const *event = hooks_events; *event; event++) {
 		struct hooks_programs programs;
 
 		hooks_find(folder, *event, &programs);
 		poll_note_refused(&p->found, programs.refused, programs.n_refused);
+		poll_note_names(&p->found, &programs, folder);
 		if (event == hooks_events)
 			poll_note_refused(&p->found, programs.misnamed, programs.n_misnamed);
 		for (size_t i = 0; i < p->n_failures; i++) {
@@ -149,6 +200,18 @@ static void poll_hooks(struct poll *p)
 		}
 		hooks_programs_done(&programs);
 	}
+}
+
+static void poll_roles(struct poll *p)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ROLES_MAX);
+	int rc = file_read(p->roles_path, &text, NULL);
+
+	if (rc == -ENOENT)
+		snprintf(p->found.roles, sizeof(p->found.roles), SITE_NONE);
+	else if (rc == 0)
+		snprintf(p->found.roles, sizeof(p->found.roles), "%016" PRIx64,
+			hash_bytes(&(struct hash_key){0}, buf_cstr(&text), text.len));
 }
 
 static int poll_run(void *data, struct err *err UNUSED)
@@ -161,6 +224,7 @@ static int poll_run(void *data, struct err *err UNUSED)
 		setup_rehearse(p->folders[DISK_CONFIG], p->confluent_port, &p->found.setup);
 	boot_units_check(p->folders[DISK_CONFIG], p->folders[DISK_ETCD] != NULL, &p->found.units);
 	poll_hooks(p);
+	poll_roles(p);
 	p->found.confluent = setup_confluent_installed();
 	for (size_t i = 0; i < PEMS; i++) {
 		if (p->pem_paths[i] && file_read(p->pem_paths[i], &p->pems[i], NULL) < 0)
@@ -181,6 +245,7 @@ static void poll_free(void *data)
 		buf_wipe(&p->pems[i]);
 	}
 	next_start_done(&p->start);
+	free(p->roles_path);
 	free(p->failures);
 	free(p);
 }
@@ -310,6 +375,15 @@ static const char *local_files_folder(const struct local_files *f, size_t disk)
 	return disk == DISK_STATE ? conf->paths.state_dir : conf->paths.config_dir;
 }
 
+static const char *local_files_unused_hooks(const struct conf *conf)
+{
+	if (text_eq(conf->paths.config_dir, CONF_PRIVATE_FOLDER))
+		return CONF_SHARED_FOLDER "/hooks.d";
+	if (text_eq(conf->paths.config_dir, CONF_SHARED_FOLDER))
+		return CONF_PRIVATE_FOLDER "/hooks.d";
+	return NULL;
+}
+
 static void local_files_on_timer(void *arg)
 {
 	struct local_files *f = arg;
@@ -328,6 +402,8 @@ static void local_files_on_timer(void *arg)
 	p->start.thorough = local_files_is_asked(f);
 	p->confluent_port = setup_can_rehearse(f->rt->conf) ? f->rt->conf->hardware.port : 0;
 	p->confluent_ran = local_files_confluent_runs(f);
+	p->roles_path = file_join(f->rt->conf->hardware.folder, "authorization.yaml");
+	p->unused_hooks = local_files_unused_hooks(f->rt->conf);
 	p->start.cache = f->start_cache;
 	f->start_cache = (struct next_start_cache){0};
 	for (size_t i = 0; i < DISKS; i++)
@@ -357,10 +433,13 @@ bool local_files_refresh(struct local_files *f, usec_t since)
 	return false;
 }
 
-void local_files_facts(const struct local_files *f, struct dependencies *ret)
+void local_files_facts(const struct local_files *f, struct facts *facts)
 {
 	const struct hooks_failures *failures = hooks_failures(f->hooks);
+	struct dependencies *ret = &facts->depends;
 
+	facts->own.hooks = f->found.hooks_listed ? f->found.hooks : NULL;
+	facts->own.roles = gather_nonempty(f->found.roles);
 	for (size_t i = 0; i < DISKS; i++) {
 		ret->disks[i] = f->found.disks[i];
 		ret->disks[i].folder = local_files_folder(f, i);

@@ -70,8 +70,9 @@ static json *share_finding(const struct finding *finding, bool with_parts)
 static void share_encode(
 	const struct findings *own, const struct own_facts *facts, struct buf *value)
 {
+	const bool has_hooks = facts->hooks && *facts->hooks;
 	const bool has_facts = facts->confluent || facts->listen || facts->site ||
-			       facts->unreached || facts->floating;
+			       facts->unreached || facts->floating || facts->roles || has_hooks;
 	bool parts = true;
 
 	for (size_t n = own->n; n || has_facts; parts = false) {
@@ -91,6 +92,14 @@ static void share_encode(
 			json_set_str(record, "floating", facts->floating);
 		if (facts->floating_held)
 			json_set_str(record, "floating_held", facts->floating_held);
+		if (facts->keepalived)
+			json_set_bool(record, "keepalived", true);
+		if (facts->roles)
+			json_set_str(record, "roles", facts->roles);
+		if (has_hooks) {
+			json_set_str(record, "hooks", facts->hooks);
+			json_set_bool(record, "hardware", facts->hardware);
+		}
 		list = json_set(record, "findings", json_new_array());
 		for (size_t i = 0; i < n; i++)
 			json_add(list, share_finding(&own->at[i], parts));
@@ -317,6 +326,7 @@ static bool share_decode(struct gather *g, const struct store_kv *kv, struct mem
 	m->listen = share_read_text(g, record, "listen", LISTEN_MAX);
 	m->pyghmi = share_read_text(g, record, "pyghmi", VERSION_MAX);
 	m->site = share_read_text(g, record, "site", VERSION_MAX);
+	m->roles = share_read_text(g, record, "roles", VERSION_MAX);
 	m->unreached = gather_keep(g, xstrdup_null(json_text(json_get(record, "unreached"))));
 	json_as_bool(json_get(record, "behind"), &m->behind);
 	json_foreach (row, rows) {

@@ -19,6 +19,7 @@
 #include "status/gather.h"
 #include "status/local_files.h"
 #include "status/neighbours.h"
+#include "status/peer_setups.h"
 #include "status/share.h"
 #include "status/survivor.h"
 
@@ -35,6 +36,7 @@ struct status {
 	struct survivor *survivor;
 	struct first_access *first_access;
 	struct floating_watch *floating;
+	struct peer_setups *setups;
 	struct loop_timer *timer;
 	usec_t decided_at;
 	struct list questions;
@@ -72,6 +74,7 @@ static void status_decide_own(struct status *s, struct gather *g)
 		gather_own(g);
 		floating_watch_gather_own(s->floating, g);
 		dependency_watch_gather(status_watch(s), g);
+		peer_setups_gather(s->setups, g);
 	} else if (!s->env.rt->identity->bundle) {
 		status_refresh_standalone(s, loop_now(s->env.rt->loop) - PERIOD);
 		gather_standalone(g, s->first_access);
@@ -147,6 +150,7 @@ static void status_on_timer(void *arg)
 	findings_finish(&g.findings, g.facts.silence);
 	share_update(s->share, &g.findings, &g.facts.own);
 	floating_watch_update(s->floating, &g);
+	peer_setups_update(s->setups, &g);
 }
 
 void status_changed(struct status *s)
@@ -504,6 +508,7 @@ struct status *status_new(const struct status_env *env)
 	list_init(&s->questions);
 	s->first_access = first_access_new(env->rt);
 	s->floating = floating_watch_new();
+	s->setups = peer_setups_new();
 	s->timer = loop_timer_new(env->rt->loop, "findings", status_on_timer, s);
 	return s;
 }
@@ -529,6 +534,7 @@ void status_free(struct status *s)
 	free(s->pyghmi);
 	free(s->site);
 	floating_watch_free(s->floating);
+	peer_setups_free(s->setups);
 	first_access_free(s->first_access);
 	loop_timer_free(s->timer);
 	free(s);

@@ -2,19 +2,23 @@
 #include "identity/floating.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <glob.h>
 #include <limits.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/text.h"
 #include "base/textfile.h"
 
 #define FILE_MAX  ((size_t)1 << 20)
 #define FILES_MAX 64 /* this also ends a loop of includes */
+#define PID_FILE  "/run/keepalived.pid"
 #define BLANKS	  " \t\""
 
 struct parser {
@@ -130,11 +134,24 @@ void floating_read(struct floating *ret, const char *path)
 	parse_file(&p, path);
 }
 
+/* One that was killed has left its file behind. */
+bool floating_keepalived_runs(void)
+{
+	CLEANUP(buf_done) struct buf text = BUF_INIT(FILE_MAX);
+	int64_t pid;
+
+	if (file_read(PID_FILE, &text, NULL) < 0 || !text.len)
+		return false;
+	*strchrnul(text.data, '\n') = '\0';
+	return num_i64_range(text.data, 1, INT32_MAX, &pid) == 0 &&
+	       (kill((pid_t)pid, 0) == 0 || errno == EPERM);
+}
+
 void floating_read_active(struct floating *ret)
 {
 	ret->n = 0;
 	ret->for_nodes = false;
-	if (file_exists("/run/keepalived.pid") ||
+	if (file_exists(PID_FILE) ||
 		file_exists("/etc/systemd/system/multi-user.target.wants/keepalived.service"))
 		floating_read(ret, FLOATING_CONF);
 }

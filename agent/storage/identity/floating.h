@@ -26,5 +26,6 @@ void floating_add(struct floating *floating, const char *word);
 bool floating_has(const struct floating *floating, const char *address);
 /* Finds none unless keepalived runs or starts at boot. Some distributions install a sample configuration that nobody uses. */
 void floating_read_active(struct floating *ret);
+bool floating_keepalived_runs(void);
 
 #endif

@@ -179,6 +179,9 @@ def test_the_status_watches_the_addresses(site):
         server.type("systemctl disable --now keepalived")
     where, remedy = wait_finding(mgt1, "floating_unheld")["remedy"].split(";")[0].split(": ")
     site.servers[where.removeprefix("On ")].type(remedy)
+    start = wait_finding(mgt1, "keepalived_missing")["remedy"].split(" run ")[1].split(";")[0]
+    for server in servers:
+        server.type(start)
     settle(mgt1)
 
 

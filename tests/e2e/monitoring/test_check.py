@@ -317,6 +317,35 @@ def test_a_server_with_keepalived_has_to_name_a_floating_address(stand_ins, name
         expect_finding("floating_unused", report, "mgt3", "not to one of 10.88.0.1")
 
 
+@pytest.mark.takes(40)
+@pytest.mark.stand_in
+def test_keepalived_and_roles_that_only_some_members_have_are_named(stand_ins):
+    one, two, three = stand_ins.servers
+    rules = [server.etc / "authorization.yaml" for server in (one, two)]
+    mark = pathlib.Path(three.agent.path("floating"))
+    for path in rules:
+        path.write_text("deniedbyrole: {Operator: {delete: ['/node*']}}\n")
+    three.shell(mount_configuration(three.agent, "10.88.0.1/24", script=HEALTH))
+    three.shell("mount -n -t tmpfs none /run; echo $1 >/run/keepalived.pid", three.agent.process.pid)
+    try:
+        wait_until(lambda: wait_finding(one.agent, "roles_differ")["text"].endswith(
+            "one set on mgt1, mgt2; none on mgt3"), "all members to have read their files")
+        assert wait_finding(three.agent, "keepalived_missing", "mgt2")["text"].endswith("but runs on mgt3")
+        assert mark.read_text(encoding="ascii") == "10.88.0.1"
+    finally:
+        three.shell("umount -l /etc /run")
+        for path in rules:
+            path.unlink()
+    for name in ("roles_differ", "keepalived_missing"):
+        wait_no_finding(one.agent, name)
+    assert not mark.exists(), "the addresses were removed on purpose"
+    # A restored server has the file, but has never seen the addresses.
+    mark.write_text("10.88.0.1", encoding="ascii")
+    assert str(mark) in wait_finding(one.agent, "keepalived_missing", "mgt3")["remedy"]
+    mark.unlink()
+    wait_no_finding(one.agent, "keepalived_missing")
+
+
 def test_pending_nodes_that_cannot_boot_are_named(dep):
     agent = dep.agents[0]
     for server in dep.servers:

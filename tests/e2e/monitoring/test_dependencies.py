@@ -43,6 +43,9 @@ def test_hooks(two):
     path = hook(mgt2, "manager-gained", "exit 3", 0o644)
     assert f"chmod +x {path}" in wait_finding(mgt1, "hook_refused", "mgt2")["text"]
     os.chmod(path, 0o755)
+    missing = wait_finding(mgt1, "hook_missing", "mgt1")
+    copy = hook(mgt1.member, "manager-gained", "exit 0")
+    assert missing["text"].endswith(copy) and "from mgt2" in missing["remedy"]
     wait_no_finding(mgt1)
     mgt2.run("nodedefine n1 collective.manager=mgt2 collective.managercandidates=mgt1,mgt2")
     assert path in wait_finding(mgt1, "hook_failed", "mgt2")["text"]
@@ -57,7 +60,8 @@ def test_hooks(two):
     wait_until(lambda: mgt2.raw_show(True)["hooks"]["running"], "the hook to run")
     mgt2.run("nodeattrib n1 collective.manager=mgt2")
     wait_finding(mgt1, "hook_backlog", "mgt2")
-    os.remove(path)
+    for name in (path, copy, mgt2.path("hooks.d/manager-lost")):
+        os.remove(name)
     wait_no_finding(mgt1)
 
 

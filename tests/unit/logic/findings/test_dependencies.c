@@ -128,7 +128,7 @@ START_TEST(addresses_are_missing_or_shared)
 	expect_finding("address_missing", "mgt1 does not have its address 10.0.0.1, and uses 192");
 	facts.unheld = (struct floating_facts){"10.1.0.12", "mgt2"};
 	expect_finding("floating_unheld", "holds the floating address 10.1.0.12");
-	ck_assert(strstr(list.at[0].remedy, "On mgt2: systemctl start keepalived"));
+	ck_assert(strstr(list.at[0].remedy, "On mgt2: systemctl enable --now keepalived"));
 	facts.shared = (struct floating_facts){"10.1.0.12", "mgt1,mgt2"};
 	expect_finding("floating_shared", "10.1.0.12: mgt1,mgt2");
 }
@@ -253,6 +253,11 @@ START_TEST(hooks)
 	d->hooks_refused = 1;
 	d->hook_refused = "not executable";
 	expect_finding("hook_refused", "1 hook would not be run: not executable");
+	d->hooks_missing = 2;
+	d->hook_missing = "hooks.d/leader";
+	d->hook_owner = "mgt2";
+	expect_finding(
+		"hook_missing", "mgt1 lacks 2 hooks of other members, such as hooks.d/leader");
 }
 END_TEST
 
@@ -280,8 +285,28 @@ START_TEST(confluent)
 	d->managed = 1;
 	expect_finding("confluent_unused", "no member drives the hardware of its nodes");
 	ck_assert_int_eq(list.at[0].level, LEVEL_WARNING);
+	facts.reported = (const char *const[FINDING_ROWS]){[FINDING_CONFLUENT_START] = "a tab"};
+	expect_finding("confluent_start", "confluent on mgt1 would fail at its next start: a tab");
 	d->bridge_outdated = true;
 	expect_finding("bridge_outdated", "is still running a bridge");
+}
+END_TEST
+
+START_TEST(only_a_server_that_deploys_needs_keepalived)
+{
+	d->keepalived_peer = "mgt2";
+	facts.own.site = SITE_NONE;
+	ck_assert_uint_eq(decide(), 0);
+	facts.own.site = "51c0";
+	facts.own.keepalived = true;
+	ck_assert_uint_eq(decide(), 0);
+	facts.own.keepalived = false;
+	expect_finding("keepalived_missing", "but runs on mgt2");
+	facts.own.site = "51c0";
+	ck_assert_uint_eq(decide(), 0);
+	d->keepalived_mark = "/etc/collective/floating";
+	expect_finding("keepalived_missing", "but did before");
+	ck_assert(strstr(list.at[0].remedy, "remove /etc/collective/floating"));
 }
 END_TEST
 
@@ -304,6 +329,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, certificates);
 	tcase_add_test(t, hooks);
 	tcase_add_test(t, confluent);
+	tcase_add_test(t, only_a_server_that_deploys_needs_keepalived);
 	suite_add_tcase(suite, t);
 	return suite;
 }
