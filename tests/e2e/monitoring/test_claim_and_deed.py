@@ -15,7 +15,7 @@ from harness.room.work import Work
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
-ROUNDS = int(os.environ.get("FAULT_ROUNDS", "31"))  # about one turn for each event
+ROUNDS = int(os.environ.get("FAULT_ROUNDS", "34"))  # about one turn for each event
 ROOMS = 3  # that share the rounds
 EVENTS = [text.strip() for text in os.environ.get("FAULT_EVENTS", "").split(";") if text.strip()]
 

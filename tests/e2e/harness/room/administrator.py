@@ -31,6 +31,7 @@ WORDS = {
     r"start the web server and confluent": "systemctl start httpd confluent",
     r"of /etc/confluent/ssh/.* its mode to 600":
         "cd /etc/confluent/ssh; chown confluent ca automation; chmod 600 ca automation",
+    r"if the site has given up its floating addresses": "rm /etc/collective/floating",
     r"timedatectl set-ntp true": "timedatectl set-ntp true",
 }
 

@@ -18,12 +18,18 @@ from ..confluent.real import BMC_PASSWORD, BMC_USER, CONFLUENT
 from ..deployment.installer import together
 from . import administrator
 from .server import TEMPLATE
+from .use import NO_DEPLOYMENT
 from .work import Day
 
 Event = collections.namedtuple("Event", "play alone")
 EVENTS = {}
 UNITS = {"agent": "collectived", "etcd": "collectived-etcd", "bridge": "collectived-bridge",
          "guard": "collectived-guard", "confluent": "confluent"}
+ROLES = "/etc/confluent/authorization.yaml"
+DENIAL = "deniedbyrole: {Operator: {delete: [/node*]}}"
+KEEPALIVED = ("mkdir -p /etc/keepalived && "
+              "sed s/=eth0/=wire/ $(find /usr/share /usr/local/share -path '*/collective/floating/keepalived.conf') "
+              ">/etc/keepalived/keepalived.conf && systemctl enable --now keepalived")
 
 
 def event(name, real=False, alone=False):
@@ -45,9 +51,9 @@ def change(name, line, back=None, **options):
         room.changes += [back] if back else []
 
 
-def command(name, line, back=None):
+def command(name, line, back=None, **options):
     """A command on the server that was drawn."""
-    @event(name)
+    @event(name, **options)
     def play(_room, server, _):
         server.attempt(line)
         yield
@@ -85,6 +91,26 @@ def without_bmcs(room, servers):
         marker.unlink(missing_ok=True)
 
 
+@contextlib.contextmanager
+def defect(room, text):
+    room.defects.add(text)
+    yield
+    room.defects.remove(text)
+
+
+@contextlib.contextmanager
+def on_each(servers, line, back):
+    for one in servers:
+        one.attempt(line)
+    yield
+    for one in servers:
+        one.attempt(back)
+
+
+def head_for(room, server):
+    return server if server in room.heads else room.heads[0]
+
+
 # work that the manual describes
 
 
@@ -120,6 +146,23 @@ def _(room, _server, _chance):
     server.boot.shell("mv /root/kept/* /etc/confluent; rmdir /root/kept; systemctl start httpd")
     head.boot.type(room.assignment())
     yield
+
+
+@event("bad-update", real=True, alone=True)
+def _(room, _server, _chance):
+    """The web server fails at its next start. The heads are rebooted in turn, for as long as the stops are granted."""
+    dropin = "/etc/systemd/system/httpd.service.d/update.conf"
+    update = f"printf '[Service]\\nExecStartPre=false\\n' | install -D -m 644 /dev/stdin {dropin}"
+    with on_each(room.heads, update, f"rm {dropin}; systemctl daemon-reload"):
+        for head in room.heads:
+            if head.attempt(f"collective drain {head} --stop --timeout 60s") != 0:
+                break
+            head.shut_down()
+            head.power_on()
+            wait_until(lambda one=head: one.attempt(f"collective undrain {one} --stop --if-needed") == 0,
+                       f"{head} to return", every=2)
+        assert NO_DEPLOYMENT not in room.users.use()
+        yield
 
 
 # ways back
@@ -231,8 +274,7 @@ def _(room, server, _chance):
 # disks that are not the ones that the server had a moment ago
 
 
-@event("reinstalled")
-def _(room, server, _chance):
+def reinstall(room, server):
     """The data disk is kept, and the files of the member and of confluent come from the backup."""
     server.boot.shell("tar -C / -czf /srv/room/backup.tgz etc/collective etc/confluent etc/ssl/server.* "
                       "--ignore-failed-read")
@@ -246,7 +288,23 @@ def _(room, server, _chance):
     server.boot.shell("systemctl stop collectived confluent; tar -C / -xpzf /srv/room/backup.tgz\n"
                       "systemctl start collectived")
     server.attempt("collective hardware enable --yes" + (" && systemctl enable --now httpd" if CONFLUENT else ""))
+
+
+@event("reinstalled")
+def _(room, server, _chance):
+    reinstall(room, server)
     yield
+
+
+@event("keepalived-not-restored", real=True, alone=True)
+def _(room, server, _chance):
+    """No other server knows the addresses, as after the loss of all."""
+    head = head_for(room, server)
+    head.boot.type(KEEPALIVED)
+    wait_until(lambda: head.boot.path("/etc/collective/floating").exists(), "the agent to notice keepalived")
+    reinstall(room, head)
+    with defect(room, "nobody holds the floating addresses"):
+        yield
 
 
 def put_back(room, servers, chance):
@@ -301,6 +359,54 @@ command("drop-ins-purged", "rm -rf /etc/systemd/system/*.service.d; systemctl da
 # The stand-in has its database in a folder that the real confluent lacks, and that no remedy covers.
 command("owned-by-root", "find /etc/confluent -name follower -prune -o -exec chown -h root: {} +")
 command("readable-by-all", "chmod -R a+rX /etc/confluent /etc/collective")
+# A running confluent notices none of these.
+command("tab-in-roles", rf"printf 'deniedbyrole: {{}}\t# none\n' >{ROLES}", f"rm -f {ROLES}", real=True)
+command("secret-roles", f"echo '{DENIAL}' >{ROLES}; chmod 600 {ROLES}", f"rm -f {ROLES}", real=True)
+command("repeated-section", "echo '[log] # again' >>/etc/confluent/service.cfg",
+        "sed -i '/# again/d' /etc/confluent/service.cfg", real=True)
+
+
+# servers that differ
+
+
+@event("roles-missing")
+def _(room, server, _chance):
+    others = [one for one in room.members if one is not server]
+    with on_each(others, f"echo '{DENIAL}' >{ROLES}", f"rm -f {ROLES}"), \
+            defect(room, f"an Operator may delete nodes at {server}"):
+        yield
+
+
+@event("hook-missing")
+def _(room, server, _chance):
+    hook = "/etc/collective/hooks.d/manager-gained"
+    others = [one for one in room.members if one is not server]
+    with on_each(others, f"install -D /usr/bin/true {hook}", f"rm -f {hook}"), \
+            defect(room, f"no hook would run for nodes that move to {server}"):
+        yield
+
+
+@event("hook-misplaced")
+def _(room, server, _chance):
+    """Without a folder of its own for hooks, the agent would move this one there at its next start."""
+    with on_each([server], "mkdir -p /etc/collective/hooks.d; install -D /usr/bin/true /etc/confluent/hooks.d/leader",
+                 "rm -rf /etc/confluent/hooks.d"), defect(room, f"the hook of {server} never runs"):
+        yield
+
+
+@event("keepalived-on-one", real=True)
+def _(room, server, _chance):
+    with on_each([head_for(room, server)], KEEPALIVED, "systemctl disable --now keepalived"), \
+            defect(room, "the floating addresses can't move"):
+        yield
+
+
+@event("web-servers-dead", real=True)
+def _(room, server, _chance):
+    for head in room.heads:
+        if head is not server:
+            head.attempt("systemctl stop httpd")
+    yield
 
 
 # power

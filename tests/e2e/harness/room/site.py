@@ -46,8 +46,8 @@ class Mounts:
 
 class MachineRoom(Room):
     """`members` has the heads, and then the service node. `changes` has commands that wait for a member that can
-    write. `standalone` has the servers whose confluent is on its own. The test sets `users` (use.py) and `work`
-    (work.py)."""
+    write. `standalone` has the servers whose confluent is on its own. `defects` has what an event has broken, but no
+    use would meet before the next failover. The test sets `users` (use.py) and `work` (work.py)."""
 
     def __init__(self):
         if not shutil.which("bindfs"):
@@ -55,6 +55,7 @@ class MachineRoom(Room):
         super().__init__()
         self.members, self.former, self.standalone, self.changes = [], [], [], []
         self.notes, self.findings, self.cuts, self.addresses = [], set(), [], {}
+        self.defects = set()
         self.users = self.work = None
         self.mounts = Mounts()
         self.exports = pathlib.Path(self.folder, "exports")

@@ -23,6 +23,8 @@ from .site import NODES, PASSWORD, USER
 POWER = "retrieve", "/noderange/compute/power/state"
 # Confluent needs about 10 s to give up a BMC.
 TIMEOUT = 20
+# Any head may deploy the nodes of the others.
+NO_DEPLOYMENT = "the deployment of nodes"
 # A server that is switched off meanwhile has no first process.
 FAILURES = OSError, AssertionError, IndexError, http.client.HTTPException
 
@@ -105,6 +107,17 @@ def key(room, server):
     assert status == 200, f"status {status}"
 
 
+def boot_file(room, server):
+    with contextlib.closing(http.client.HTTPConnection(server.host.ip, 443)) as connection:
+        connection.sock = room.outside.run(socket.socket)
+        connection.sock.settimeout(NO_WAIT)
+        connection.sock.connect((server.host.ip, 443))
+        connection.sock = tls_context(ssl.PROTOCOL_TLS_CLIENT, "TLSv1.3").wrap_socket(connection.sock)
+        connection.request("GET", "/confluent-public/site/confluent_uuid")
+        status = connection.getresponse().status
+    assert status == 200, f"status {status}"
+
+
 class Consoles:
     """Watches the logs of the consoles. That changes nothing in the site."""
 
@@ -175,6 +188,8 @@ class Users:
         self.room, self.consoles, self.ledger = room, Consoles(room), Ledger(room)
         self.uses = {"power": power, "remote power": remote_power, "a console": consoles, "a key": key,
                      "a write": self.ledger.write}
+        if CONFLUENT:
+            self.uses["a boot file"] = boot_file
 
     def one(self, name, server):
         try:
@@ -189,4 +204,7 @@ class Users:
         """Uses everything on each server that is on."""
         work = list(itertools.product(self.uses, self.room.running))
         failed = together(lambda one: self.one(*one), work) if work else []
-        return self.consoles.failures().union(*failed)
+        failed = self.consoles.failures().union(self.room.defects, *failed)
+        if all(head not in self.room.running or failure_of("a boot file", head) in failed for head in self.room.heads):
+            failed.add(NO_DEPLOYMENT)
+        return failed
