@@ -303,7 +303,7 @@ void inspect_floating(struct inspection *in)
 	bool floats = false;
 
 	floating_read_active(&moved);
-	web_config_read(&named, "/etc");
+	web_config_read(&named, "");
 	for (size_t i = 0; i < named.n; i++) {
 		json_add_str(list, named.at[i]);
 		floats |= floating_has(&moved, named.at[i]);

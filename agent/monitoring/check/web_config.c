@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/textfile.h"
+#include "base/unit.h"
 #include "conf/conf.h"
 #include "identity/address.h"
 
@@ -61,15 +62,28 @@ static void web_config_parse_file(struct floating *found, const char *path)
 	}
 }
 
-void web_config_read(struct floating *ret, const char *etc)
+/* path: below /etc, so it begins with the name of its web server. If none runs, any may be the one that is meant. */
+static bool web_config_is_leftover(const char *root, const char *path)
 {
-	CLEANUP(freep) char *pattern = xasprintf("%s/" FILES, etc);
+	CLEANUP(freep) char *unit = xasprintf("%.*s.service", (int)strcspn(path, "/"), path);
+
+	return unit_is_unused(root, unit) && (unit_is_running(root, "httpd.service") ||
+						     unit_is_running(root, "apache2.service") ||
+						     unit_is_running(root, "nginx.service"));
+}
+
+void web_config_read(struct floating *ret, const char *root)
+{
+	CLEANUP(freep) char *etc = xasprintf("%s/etc/", root);
+	CLEANUP(freep) char *pattern = xasprintf("%s" FILES, etc);
 	glob_t files = {0};
 
 	*ret = (struct floating){.n = 0};
 	if (glob(pattern, GLOB_BRACE, NULL, &files) == 0) {
-		for (size_t i = 0; i < files.gl_pathc; i++)
-			web_config_parse_file(ret, files.gl_pathv[i]);
+		for (size_t i = 0; i < files.gl_pathc; i++) {
+			if (!web_config_is_leftover(root, files.gl_pathv[i] + strlen(etc)))
+				web_config_parse_file(ret, files.gl_pathv[i]);
+		}
 	}
 	globfree(&files);
 }

@@ -10,7 +10,7 @@
 
 #include "identity/floating.h"
 
-/* etc: "/etc". Files that can't be read are skipped. */
-void web_config_read(struct floating *ret, const char *etc);
+/* root is "" except in tests. Files that can't be read are skipped, and so are those of a web server that another has replaced. */
+void web_config_read(struct floating *ret, const char *root);
 
 #endif

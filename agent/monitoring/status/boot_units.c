@@ -1,20 +1,16 @@
 #include "config.h"
 #include "status/boot_units.h"
 
-#include <glob.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/unit.h"
 #include "bridge/enabled.h"
 
-#define LOCAL_UNITS "/etc/systemd/system"
-/* What is enabled in /run does not outlast a boot. */
-#define LASTING_UNITS "{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system"
-#define CGROUPS_MAX   ((size_t)64 << 10)
+#define CGROUPS_MAX ((size_t)64 << 10)
 
 static bool runs_as_unit(void)
 {
@@ -22,37 +18,6 @@ static bool runs_as_unit(void)
 
 	return file_read("/proc/self/cgroup", &groups, NULL) == 0 &&
 	       strstr(buf_cstr(&groups), "/collectived.service\n");
-}
-
-static bool unit_is_running(const char *name)
-{
-	CLEANUP(freep) char *path = xasprintf("/run/systemd/units/invocation:%s", name);
-	struct stat st;
-
-	return lstat(path, &st) == 0;
-}
-
-/* A link to /dev/null masks a unit, and so does an empty file. */
-static bool unit_is_masked(const char *name)
-{
-	CLEANUP(freep) char *path = file_join(LOCAL_UNITS, name);
-	struct stat st;
-
-	return stat(path, &st) == 0 && st.st_size == 0;
-}
-
-static bool unit_is_enabled(const char *name)
-{
-	CLEANUP(freep) char *pattern = xasprintf(LASTING_UNITS "/*.{wants,requires}/%s", name);
-	CLEANUP(freep) char *usual = file_join(LOCAL_UNITS "/multi-user.target.wants", name);
-	glob_t found = {0};
-	int rc;
-
-	if (file_exists(usual))
-		return true;
-	rc = glob(pattern, GLOB_BRACE | GLOB_NOSORT, NULL, &found);
-	globfree(&found);
-	return rc != GLOB_NOMATCH;
 }
 
 static void add_name(char list[BOOT_UNITS_MAX], const char *name)
@@ -87,11 +52,11 @@ static void check_units(bool builtin_etcd, bool confluent, bool follows, struct 
 	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
 		const char *name = units[i].name;
 
-		if (!units[i].needed || (units[i].if_running && !unit_is_running(name)))
+		if (!units[i].needed || (units[i].if_running && !unit_is_running("", name)))
 			continue;
-		if (unit_is_masked(name))
+		if (unit_is_masked("", name))
 			add_name(ret->masked, name);
-		else if (!units[i].on_demand && !unit_is_enabled(name))
+		else if (!units[i].on_demand && !unit_is_enabled("", name))
 			add_name(ret->disabled, name);
 	}
 }
@@ -106,6 +71,6 @@ void boot_units_check(const char *config_dir, bool builtin_etcd, struct boot_uni
 		return;
 	follows = file_exists(key);
 	check_units(builtin_etcd,
-		follows || file_exists(LOCAL_UNITS "/confluent.service.d/collective.conf"), follows,
-		ret);
+		follows || file_exists(UNIT_LOCAL_FOLDER "/confluent.service.d/collective.conf"),
+		follows, ret);
 }

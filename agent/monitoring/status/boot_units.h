@@ -1,6 +1,5 @@
 /*
- * struct boot_units: the units of systemd that this server needs, but that would not start at the next boot. It reads the links
- * that `systemctl enable` and `mask` make, because a process for each poll would cost more than the idle agent does.
+ * struct boot_units: the units of systemd that this server needs, but that would not start at the next boot.
  *
  * An agent that does not run as collectived.service is started in some other way, and has nothing to report.
  */

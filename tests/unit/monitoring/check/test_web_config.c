@@ -38,21 +38,44 @@ static const struct {
 	{"httpd", "a.conf", "", ""},
 };
 
+static void put(const char *root, const char *folder, const char *name, const char *text)
+{
+	CLEANUP(freep) char *parent = file_join(root, folder);
+	CLEANUP(freep) char *path = file_join(parent, name);
+
+	ck_assert_int_eq(file_make_folder(parent, 0700, NULL), 0);
+	ck_assert_int_eq(file_replace_unsynced(path, text, strlen(text), 0600, NULL), 0);
+}
+
+START_TEST(a_web_server_that_another_has_replaced_names_nothing)
+{
+	char *root = test_folder_new();
+	struct floating found;
+
+	put(root, "etc/httpd/conf.d", "a.conf", RULE);
+	put(root, "usr/lib/systemd/system", "httpd.service", "[Service]\n");
+	web_config_read(&found, root);
+	ck_assert_uint_eq(found.n, 1);
+	put(root, "run/systemd/units", "invocation:nginx.service", "");
+	web_config_read(&found, root);
+	ck_assert_uint_eq(found.n, 0);
+	put(root, "run/systemd/units", "invocation:httpd.service", "");
+	web_config_read(&found, root);
+	ck_assert_uint_eq(found.n, 1);
+	test_folder_remove(root);
+}
+END_TEST
+
 START_TEST(the_replacement_is_found)
 {
-	char *etc = test_folder_new();
-	CLEANUP(freep) char *server = file_join(etc, cases[_i].server);
-	CLEANUP(freep) char *folder = file_join(server, "conf.d");
-	CLEANUP(freep) char *path = file_join(folder, cases[_i].file);
+	char *root = test_folder_new();
+	CLEANUP(freep) char *folder = xasprintf("etc/%s/conf.d", cases[_i].server);
 	CLEANUP(buf_done) struct buf all = BUF_INIT(1000);
 	struct floating found;
 
-	ck_assert_int_eq(file_make_folder(server, 0700, NULL), 0);
-	ck_assert_int_eq(file_make_folder(folder, 0700, NULL), 0);
-	ck_assert_int_eq(
-		file_replace_unsynced(path, cases[_i].text, strlen(cases[_i].text), 0600, NULL), 0);
-	web_config_read(&found, etc);
-	test_folder_remove(etc);
+	put(root, folder, cases[_i].file, cases[_i].text);
+	web_config_read(&found, root);
+	test_folder_remove(root);
 	for (size_t i = 0; i < found.n; i++)
 		ck_assert_int_eq(buf_printf(&all, "%s ", found.at[i]), 0);
 	ck_assert_str_eq(buf_cstr(&all), cases[_i].expected);
@@ -65,6 +88,7 @@ static Suite *make_suite(void)
 	TCase *tcase = tcase_create("web_config");
 
 	tcase_add_loop_test(tcase, the_replacement_is_found, 0, ARRAY_SIZE(cases));
+	tcase_add_test(tcase, a_web_server_that_another_has_replaced_names_nothing);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }
