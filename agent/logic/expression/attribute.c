@@ -133,6 +133,12 @@ bool attribute_refers_to_node(const char *name)
 			      text_eq(row->name, "net.switch"));
 }
 
+bool attribute_identifies_node(const char *name)
+{
+	return text_eq(name, "id.uuid") ||
+	       (text_starts(name, "net.") && text_eq(strrchr(name, '.'), ".hwaddr"));
+}
+
 const char *attribute_unalias(const char *name)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(aliases); i++) {

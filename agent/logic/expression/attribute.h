@@ -74,6 +74,8 @@ bool attribute_is_state(const char *name);
 bool attribute_is_config(const char *name);
 /* True: the value names another node, which confluent needs to work on this one: its enclosure manager, PDU or switch. */
 bool attribute_refers_to_node(const char *name);
+/* True: confluent recognizes a booting machine by this value, a MAC address or the UUID. */
+bool attribute_identifies_node(const char *name);
 /* The value of a boolean attribute that is set to this word. The words are upstream's, in any case of letters. */
 bool attribute_truth(const char *value);
 /* True: confluent takes this attribute only as a boolean, {"value":true}; *ret is then the one for this text. */

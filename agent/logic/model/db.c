@@ -169,6 +169,7 @@ static void db_item_remove(struct db *db, struct db_object *object, struct db_it
 {
 	uint32_t at = (uint32_t)(item - object->items);
 
+	item->name->expressions -= item->kind == DB_EXPRESSION;
 	db_name_drop(db, item->name);
 	db_text_drop(db, item->text);
 	object->n_items--;
@@ -274,6 +275,7 @@ static bool db_number_assign(struct db *db, struct db_numbers *numbers, struct d
 /* The object does not exist any more; its number may be given to another one. */
 static void db_number_release(struct db *db, struct db_numbers *numbers, struct db_object *object)
 {
+	db_references_forget(db, numbers == &db->groups, object);
 	numbers->at[object->number] = NULL;
 	numbers->gone++;
 	numbers->unused[numbers->n_unused++] = object->number;
@@ -381,6 +383,8 @@ static void db_group_set_noderange(struct db *db, struct db_group *group, const 
 	struct db_object *object = &group->object;
 
 	if (!group->everything) {
+		if (object->exists)
+			bitset_remove(&db->leaving, object->number);
 		if (noderange && !object->exists && db_number_assign(db, &db->groups, object))
 			db->groups_epoch++;
 		if (!noderange && object->exists) {
@@ -389,6 +393,8 @@ static void db_group_set_noderange(struct db *db, struct db_group *group, const 
 		}
 		group->leaving = noderange && text_starts(noderange, DB_LEAVING);
 		group->dynamic = noderange && *noderange && !group->leaving;
+		if (object->exists && group->leaving)
+			bitset_add(&db->leaving, object->number);
 	}
 	db->group_changes++;
 	db_managed_group_changed(db, group, NULL);
@@ -575,6 +581,7 @@ struct db *db_new(uint64_t seed)
 	db->key = (struct hash_key){seed, seed ^ 0x9e3779b97f4a7c15u};
 	db->order = xcalloc(1, sizeof(*db->order));
 	db->managed = xcalloc(1, sizeof(*db->managed));
+	db->references = db_references_new();
 	db->groups_epoch = 1;
 	db->groups_name = db_name_use(db, "groups");
 	db->noderange_name = db_name_use(db, "noderange");
@@ -607,6 +614,8 @@ void db_free(struct db *db)
 	free(db->groups.at);
 	free(db->groups.unused);
 	bitset_done(&db->all);
+	bitset_done(&db->leaving);
+	db_references_free(db->references);
 	db_order_free(db->order);
 	db_managed_free(db->managed);
 	free(db);
@@ -631,6 +640,18 @@ int64_t db_revision(const struct db *db)
 uint64_t db_group_changes(const struct db *db)
 {
 	return db->group_changes;
+}
+
+const struct bitset *db_groups_leaving(const struct db *db)
+{
+	return &db->leaving;
+}
+
+bool db_has_expression(const struct db *db, const char *name)
+{
+	const struct db_name *used = db_name_find(db, name);
+
+	return used && used->expressions > 0;
 }
 
 uint64_t db_changes(const struct db *db)
@@ -866,6 +887,7 @@ static void db_item_changed(struct db *db, const struct key_parts *parts, struct
 		db_node_set_groups(db, db_node_of(object), value, why);
 	else
 		db_managed_node_changed(db, db_node_of(object), name);
+	db_references_changed(db, parts->of_group, object);
 }
 
 static void db_remove_item(struct db *db, const struct key_parts *parts)
@@ -896,7 +918,9 @@ static char *db_store_item(struct db *db, const struct key_parts *parts, struct 
 	struct db_item *item = db_item_add(db, object, name);
 	char *why = NULL;
 
+	name->expressions += new->kind == DB_EXPRESSION;
 	if (item->name) {
+		name->expressions -= item->kind == DB_EXPRESSION;
 		db_name_drop(db, name);
 		db_text_drop(db, item->text);
 	}

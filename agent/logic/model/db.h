@@ -116,6 +116,7 @@ int64_t db_group_created(const struct db *db, uint32_t group);
 /* The DB_LEAVING… text while the group is being deleted or renamed: its members and attributes
  * still count, and db_group_noderange() is "". NULL: it is not. */
 const char *db_group_leaving(const struct db *db, uint32_t group);
+const struct bitset *db_groups_leaving(const struct db *db); /* the groups that have such a text */
 
 /* ---- values ---- */
 
@@ -145,6 +146,8 @@ bool db_group_own(const struct db *db, uint32_t group, const char *name, struct 
 /* The effective value, own or inherited. False, and DB_UNSET: neither the node nor a group has one.
  * An own value that is empty is DB_PLAIN "", and hides those of the groups. */
 bool db_node_value(const struct db *db, uint32_t node, const char *name, struct db_value *ret);
+/* True: the value of this attribute is an expression on some node or group. */
+bool db_has_expression(const struct db *db, const char *name);
 /* The key in etcd that this value of the node comes from, its own or a group's; a secret is sealed for that key. New text. */
 char *db_value_key(
 	const struct db *db, uint32_t node, const char *name, const struct db_value *value);

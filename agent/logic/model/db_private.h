@@ -6,6 +6,7 @@
  *     db_value.c      values of attributes: own, inherited, all of them; expressions
  *     db_noderange.c  the database as a source of noderanges
  *     db_managed.c    the index by collective.manager
+ *     db_references.c the index by the names and addresses in values
  *
  * A node or group is an object: a name, and one item for each of its keys, sorted by name. It is
  * allocated when its first key arrives, or, for a group, when a node lists it. It `exists`, and has
@@ -35,6 +36,7 @@ struct db_name {
 	struct table_link link;
 	const struct attribute *row;
 	size_t refs;
+	size_t expressions; /* items whose value is one */
 	char text[];
 };
 
@@ -56,7 +58,8 @@ struct db_item {
 struct db_object {
 	struct table_link link;
 	char *name;
-	struct db_item *items; /* by name, in code point order */
+	struct db_item *items;	  /* by name, in code point order */
+	struct db_entry *entries; /* in the index of references */
 	uint32_t n_items, room;
 	uint32_t number; /* while it exists */
 	bool exists;
@@ -142,7 +145,8 @@ struct db {
 	struct table names, texts, nodes_by_name, groups_by_name, invalid, invalid_by_object;
 	struct db_name *groups_name, *noderange_name, *manager_name; /* always in use */
 	struct db_numbers nodes, groups;
-	struct bitset all; /* nodes */
+	struct bitset all;     /* nodes */
+	struct bitset leaving; /* groups */
 	struct db_group *everything;
 	size_t n_items, n_orphans, n_invalid_items, n_clear;
 	int64_t revision;
@@ -152,6 +156,7 @@ struct db {
 	uint64_t mark;
 	struct db_order *order;
 	struct db_managed *managed;
+	struct db_references *references;
 };
 
 static inline struct db_node *db_node_of(struct db_object *object)
@@ -209,5 +214,14 @@ void db_managed_group_changed(
 /* The node is being deleted. */
 void db_managed_node_gone(struct db *db, struct db_node *node);
 void db_managed_free(struct db_managed *managed);
+
+/* ---- db_references.c ---- */
+
+struct db_references *db_references_new(void);
+void db_references_free(struct db_references *references);
+/* A key of the node or group has changed. */
+void db_references_changed(struct db *db, bool of_group, struct db_object *object);
+/* Removes an object that still has its number from the index. */
+void db_references_forget(const struct db *db, bool of_group, struct db_object *object);
 
 #endif

@@ -6,6 +6,7 @@ agent_libagent_a_SOURCES += \
 	%D%/db_noderange.c \
 	%D%/db_private.h \
 	%D%/db_read.c \
+	%D%/db_references.c %D%/db_references.h \
 	%D%/db_table.c %D%/db_table.h \
 	%D%/db_value.c \
 	%D%/deployment.c %D%/deployment.h \

@@ -16,6 +16,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_group.c \
 	%D%/plan_node_groups.c \
 	%D%/plan_copy.c \
+	%D%/plan_lock.c \
 	%D%/plan_names.c \
 	%D%/plan_node.c \
 	%D%/plan_notes.c \
@@ -24,6 +25,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_objects.h \
 	%D%/plan_restore.c \
 	%D%/plan_seal.c \
+	%D%/plan_twins.c \
 	%D%/plan_undo.c \
 	%D%/plan_unit.c \
 	%D%/standalone.c %D%/standalone.h \

@@ -58,8 +58,14 @@ void plan_free(struct plan *plan)
 	plan_claiming_free(plan->claiming);
 	plan_names_done(&plan->notes);
 	noderange_names_done(&plan->range);
-	plan_names_done(&plan->by_noderange);
-	plan_names_done(&plan->by_candidates);
+	for (size_t i = 0; i < plan->n_referrers; i++) {
+		free(plan->referrers[i].attribute);
+		plan_names_done(&plan->referrers[i].groups);
+		plan_names_done(&plan->referrers[i].nodes);
+	}
+	free(plan->referrers);
+	bitset_done(&plan->subjects);
+	db_objects_done(&plan->suspects);
 	plan_names_done(&plan->names);
 	free(plan->requests);
 	free(plan->jobs);
@@ -247,6 +253,20 @@ static bool plan_work(
 	return unit != NULL;
 }
 
+/* Runs a piece of the first of these steps, and removes that step when it is complete. Returns as the step does. */
+static int plan_run_step(
+	struct plan *plan, plan_make_fn *const **steps, const struct db *db, struct err *err)
+{
+	int rc = (**steps)(plan, db, err);
+
+	if (rc == 0) {
+		++*steps;
+		plan->made = plan->n_found = 0;
+		plan_names_done(&plan->names);
+	}
+	return rc;
+}
+
 enum plan_step plan_next(struct plan *plan, const struct db *db, struct plan_unit **ret)
 {
 	unsigned looks = plan->kind->looks ? plan->kind->looks
@@ -272,11 +292,13 @@ enum plan_step plan_next(struct plan *plan, const struct db *db, struct plan_uni
 		}
 		if (plan->in_flight || plan->first_retry)
 			return PLAN_WAIT;
-		if (plan->kind->advance) {
-			if (db_revision(db) < plan->revision)
-				return PLAN_WAIT;
-			if (plan->kind->advance(plan, db))
-				continue;
+		if ((plan->kind->advance || plan->review) && db_revision(db) < plan->revision)
+			return PLAN_WAIT;
+		if (plan->kind->advance && plan->kind->advance(plan, db))
+			continue;
+		while (plan->review && *plan->review) {
+			if (plan_run_step(plan, &plan->review, db, NULL) == -EAGAIN)
+				return PLAN_MORE;
 		}
 		plan->ended = true;
 	}
@@ -452,16 +474,11 @@ int plan_make(struct plan **ret, struct plan *plan, const struct db *db, struct 
 		return -EBUSY;
 	}
 	while (*plan->make) {
-		int rc = (*plan->make)(plan, db, err);
+		int rc = plan_run_step(plan, &plan->make, db, err);
 
 		if (rc < 0 && rc != -EAGAIN) {
 			plan_free(plan);
 			return rc;
-		}
-		if (rc == 0) {
-			plan->make++;
-			plan->made = plan->n_found = 0;
-			plan_names_done(&plan->names);
 		}
 		if (pieces && (rc == -EAGAIN || plan->n_jobs > PIECE / 4)) {
 			pieces->plan = plan;

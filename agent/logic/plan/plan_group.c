@@ -56,15 +56,11 @@ static struct plan_request *plan_group_noderange_of(struct plan *plan)
  * complete. */
 static int plan_group_check_target(const struct db *db, const char *name, struct err *err)
 {
-	CLEANUP(freep) uint32_t *groups = NULL;
-	size_t n = db_groups_sorted(db, &groups);
+	uint32_t group;
 
-	for (size_t i = 0; i < n; i++) {
-		const char *leaving = db_group_leaving(db, groups[i]);
-		const char *to = leaving ? text_after(leaving, DB_LEAVING_RENAMED) : NULL;
-
-		if (text_eq(to, name))
-			return plan_group_check(db, groups[i], err);
+	bitset_foreach (group, db_groups_leaving(db)) {
+		if (text_eq(text_after(db_group_leaving(db, group), DB_LEAVING_RENAMED), name))
+			return plan_group_check(db, group, err);
 	}
 	return 0;
 }
@@ -157,7 +153,7 @@ static int plan_group_set(struct plan *plan, const struct db *db, struct job *jo
 	if (unit->view.n_ops == 0)
 		return WORK_NOTHING;
 	plan_compare_group(db, plan->group, unit);
-	return WORK_UNIT;
+	return plan_check_locks(plan, db, db_group_members(db, group), MEMBERSHIP_KEEP, unit, err);
 }
 
 static int plan_group_create(
@@ -221,12 +217,25 @@ static const struct plan_kind group_create_kind = {
 
 /* ---- members ---- */
 
-static void plan_group_add_jobs(struct plan *plan, const struct db *db, const struct bitset *nodes,
-	enum membership_change membership, bool strict)
+/* An error if the lock of one of the nodes forbids that it joins or leaves the group, as that will be after the request. */
+static int plan_group_check_locks(struct plan *plan, const struct db *db,
+	const struct bitset *nodes, enum membership_change membership, struct err *err)
+{
+	CLEANUP(unit_freep) struct unit *unit = xcalloc(1, sizeof(*unit));
+	int rc = plan_group_work(plan, db, &plan->jobs[0], unit, err);
+
+	return rc < 0 ? rc : plan_check_locks(plan, db, nodes, membership, unit, err);
+}
+
+static int plan_group_add_jobs(struct plan *plan, const struct db *db, const struct bitset *nodes,
+	enum membership_change membership, bool strict, struct err *err)
 {
 	CLEANUP(freep) uint32_t *sorted = NULL;
 	size_t n = db_sorted(db, nodes, &sorted);
+	int rc = plan_group_check_locks(plan, db, nodes, membership, err);
 
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; i < n; i++) {
 		struct job *job = plan_add_job(plan, db_node_name(db, sorted[i]));
 
@@ -234,6 +243,7 @@ static void plan_group_add_jobs(struct plan *plan, const struct db *db, const st
 		job->strict = strict;
 		job->stage = 2;
 	}
+	return 0;
 }
 
 /* The nodes that the request names. */
@@ -297,21 +307,19 @@ static int plan_group_change_members(struct plan *plan, const struct db *db,
 		if (!bitset_empty(&in))
 			return err_set(err, -EINVAL, "%s is already in group %s",
 				first_node(db, &in), plan->group);
-		plan_group_add_jobs(plan, db, &named, MEMBERSHIP_JOIN, true);
-	} else if (request->how == PLAN_REMOVE) {
-		bitset_subtract(&in, members);
+		return plan_group_add_jobs(plan, db, &named, MEMBERSHIP_JOIN, true, err);
+	}
+	bitset_subtract(&in, members);
+	if (request->how == PLAN_REMOVE) {
 		if (!bitset_empty(&in))
 			return err_set(err, -EINVAL, "node \"%s\" is not a member of %s",
 				first_node(db, &in), plan->group);
-		plan_group_add_jobs(plan, db, &named, MEMBERSHIP_LEAVE, true);
-	} else {
-		bitset_subtract(&in, members);
-		bitset_copy(&out, members);
-		bitset_subtract(&out, &named);
-		plan_group_add_jobs(plan, db, &in, MEMBERSHIP_JOIN, false);
-		plan_group_add_jobs(plan, db, &out, MEMBERSHIP_LEAVE, false);
+		return plan_group_add_jobs(plan, db, &named, MEMBERSHIP_LEAVE, true, err);
 	}
-	return 0;
+	bitset_copy(&out, members);
+	bitset_subtract(&out, &named);
+	rc = plan_group_add_jobs(plan, db, &in, MEMBERSHIP_JOIN, false, err);
+	return rc < 0 ? rc : plan_group_add_jobs(plan, db, &out, MEMBERSHIP_LEAVE, false, err);
 }
 
 /* ---- requests ---- */
@@ -352,6 +360,7 @@ static int plan_group_fill(struct plan *plan, const struct db *db, struct plan_p
 		rc = plan_group_check_requests(plan, err);
 	if (rc < 0)
 		return plan_bad(err);
+	plan_review_addresses(plan, db);
 	nodes = plan_find_request(plan, "nodes");
 	job = plan_add_job(plan, group);
 	job->group = true;
@@ -469,7 +478,7 @@ static int plan_group_delete_go_on(const struct plan *plan, const struct db *db,
 }
 
 /* Stage 1. A group that can't have members is deleted or renamed at once. */
-static int plan_group_delete_begin(const struct plan *plan, const struct db *db, struct job *job,
+static int plan_group_delete_begin(struct plan *plan, const struct db *db, struct job *job,
 	uint32_t group, struct unit *unit, struct err *err)
 {
 	const char *noderange = db_group_noderange(db, group);
@@ -485,6 +494,9 @@ static int plan_group_delete_begin(const struct plan *plan, const struct db *db,
 		rc = plan_group_delete_check_new_name(plan, db, err);
 	if (rc == 0 && plan->to)
 		rc = plan_copy_object(db, KEY_GROUPS, plan->group, plan->to, group, unit, err);
+	else if (rc == 0)
+		rc = plan_check_locks(
+			plan, db, db_group_members(db, group), MEMBERSHIP_LEAVE, unit, err);
 	if (rc < 0)
 		return rc;
 	if (plan->to)
@@ -593,10 +605,10 @@ static int plan_group_delete_rehearse(struct plan *plan, const struct db *db, st
 static int plan_group_delete_or_rename(struct plan **ret, const struct db *db,
 	struct plan_pieces *pieces, const char *group, const char *to, struct err *err)
 {
-	static plan_make_fn *const delete_steps[] = {
-		plan_group_delete_rehearse, plan_note_group_gone, plan_note_missing, NULL};
-	static plan_make_fn *const rename_steps[] = {
-		plan_group_delete_rehearse, plan_note_group_gone, plan_note_hidden, NULL};
+	static plan_make_fn *const delete_steps[] = {plan_group_delete_rehearse,
+		plan_find_referrers, plan_note_referrers, plan_note_missing, NULL};
+	static plan_make_fn *const rename_steps[] = {plan_group_delete_rehearse,
+		plan_find_referrers, plan_note_referrers, plan_note_hidden, NULL};
 	const struct plan_kind *kind = to ? &group_rename_kind : &group_delete_kind;
 	struct plan *plan = plan_resume(pieces);
 	struct job *job;

@@ -86,19 +86,15 @@ static void plan_node_warn_of_clear(const struct node_change *s, const char *nam
 			name, group);
 }
 
-/* An error if the node's deployment is locked: then its profile can't be changed. A deployment that was under way
- * when the node was locked still ends: confluent empties the profile with a literal value. */
+/* As confluent does, refuses any profile for a locked node, even the one that it has; plan_lock.c has the general rule. A
+ * deployment that was under way when the node was locked still ends: confluent empties the profile with a literal value. */
 static int plan_node_check_lock(const struct node_change *s, const char *name)
 {
-	struct db_value lock;
-
 	if (!text_eq(name, DEPLOYMENT_PENDING) ||
 		(s->request->how == PLAN_VALUE && !*s->request->value))
 		return 0;
-	if (db_node_value(s->db, s->node, DEPLOYMENT_LOCK, &lock) && lock.kind == DB_PLAIN &&
-		text_eq(lock.text, "locked"))
-		return err_set(s->err, -EINVAL,
-			"Request to set deployment for a node that has locked deployment");
+	if (plan_is_locked(s->db, s->node))
+		return err_set(s->err, -EINVAL, PLAN_LOCKED);
 	plan_compare_key(s->db, s->unit, KEY_NODES, s->job->object, DEPLOYMENT_LOCK);
 	return 0;
 }
@@ -197,7 +193,7 @@ static int plan_node_set(struct node_change *s)
 	if (s->adds && !groups)
 		unit_compare(s->unit, PLAN_EXISTS,
 			unit_key(s->unit, KEY_NODES, s->job->object, "groups"), 0);
-	return WORK_UNIT;
+	return plan_check_lock(s->plan, s->db, s->job->object, s->unit, s->err);
 }
 
 static int plan_node_report(struct node_change *s)
@@ -310,21 +306,32 @@ static void plan_note_unmatched(struct plan *plan)
 	}
 }
 
+static bool plan_node_is_locked(const struct db *db, const struct job *job)
+{
+	uint32_t node;
+
+	return job->number < 0 && db_node_find(db, job->object, &node) && plan_is_locked(db, node);
+}
+
 /* Rehearses the jobs of all nodes if the effect depends on the node, else only those of the first
- * new node and the first existing one. */
+ * new node, the first existing one, and the locked ones that the plan may arm. */
 static int plan_node_rehearse(struct plan *plan, const struct db *db, struct err *err)
 {
-	bool all = plan_depends_on_node(plan), seen[2] = {false, false};
-	size_t end = all ? plan_piece_end(plan, 16) : plan->n_jobs, work = 0;
+	bool all = plan_depends_on_node(plan), arms = plan_may_arm(plan, db);
+	size_t end = plan->n_jobs, work = 0;
+	bool seen[2] = {false, false};
 	int rc = 0;
 
+	if (all || arms)
+		end = plan_piece_end(plan, all ? 16 : 1);
 	for (; plan->made < end && rc >= 0 && work < REHEARSED_MAX; plan->made++) {
 		struct job *job = &plan->jobs[plan->made];
 		bool new = job->number >= 0;
+		bool each = all || (arms && plan_node_is_locked(db, job));
 
-		if (all || !seen[new])
+		if (each || !seen[new])
 			rc = plan_rehearse(plan, db, job, err);
-		if (all && rc >= 0)
+		if (each && rc >= 0)
 			work += MAX((size_t)rc, plan->n_requests);
 		seen[new] = true;
 	}
@@ -333,6 +340,7 @@ static int plan_node_rehearse(struct plan *plan, const struct db *db, struct err
 	if (plan->made < plan->n_jobs)
 		return -EAGAIN;
 	plan_note_unmatched(plan);
+	plan_review_addresses(plan, db);
 	return 0;
 }
 
@@ -533,7 +541,7 @@ static const struct plan_kind node_delete_kind = {.done = "deleted", .work = pla
 int plan_new_node_delete(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *noderange, struct err *err)
 {
-	static plan_make_fn *const make[] = {plan_note_nodes_gone, NULL};
+	static plan_make_fn *const make[] = {plan_find_referrers, plan_note_referrers, NULL};
 	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 
@@ -670,7 +678,8 @@ int plan_new_node_rename(struct plan **ret, const struct db *db, struct plan_pie
 	const char *noderange, const char *to, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_node_make_names, plan_node_check_twice,
-		plan_node_check_taken, plan_note_nodes_gone, plan_note_hidden, NULL};
+		plan_node_check_taken, plan_find_referrers, plan_note_referrers, plan_note_hidden,
+		NULL};
 	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 

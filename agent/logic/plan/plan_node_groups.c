@@ -255,7 +255,11 @@ int plan_change_membership(
 	} else {
 		node_groups_leave(&g, plan, group);
 	}
-	return node_groups_put(&g, unit, err);
+	rc = node_groups_put(&g, unit, err);
+	/* A group has the same values under its new name. */
+	if (rc != WORK_UNIT || plan->to)
+		return rc;
+	return plan_check_lock(plan, db, job->object, unit, err);
 }
 
 int plan_copy_groups(

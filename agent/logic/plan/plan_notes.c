@@ -1,5 +1,5 @@
 /*
- * Notes about side effects of a change. Noderanges and candidates may mention nodes and groups that
+ * Notes about side effects of a change. Noderanges and other values may mention nodes and groups that
  * the change deletes or renames, or whose name then means something else. The change is made all
  * the same.
  */
@@ -20,8 +20,8 @@
 #define LIST_MAX 400
 /* A note lists at most this many names; for more it only has their number. */
 #define LISTED_MAX 1000
-/* The number of nodes that one piece looks at. */
-#define NODES_OF_A_PIECE 8192
+/* So many attributes get a note about a deleted object. */
+#define ATTRIBUTES_MAX 32
 /* The limit on the names in one noderange. */
 #define NAMES_MAX ((size_t)1 << 16)
 
@@ -40,14 +40,15 @@ size_t plan_notes(const struct plan *plan, const char *const **ret)
 struct plan_mentions {
 	const struct db *db;
 	const char *group; /* also look for this name, even if no such group exists; NULL: none */
-	struct bitset nodes, groups;
+	const struct bitset *nodes; /* NULL: none */
+	struct bitset groups;
 	bool named; /* by the present text */
 	struct {
 		const char *text;
 		bool named;
 	} seen[PLAN_MENTIONS_TEXTS];
 	size_t n_seen;
-	size_t work; /* names and bytes of the evaluated texts; a piece ends after NAMES_MAX */
+	size_t work; /* names and bytes of the evaluated texts */
 };
 
 static void plan_mentions_on_name(const char *name, void *arg)
@@ -57,8 +58,8 @@ static void plan_mentions_on_name(const char *name, void *arg)
 
 	mentions->work++;
 	mentions->named |= text_eq(name, mentions->group) ||
-			   (db_node_find(mentions->db, name, &number) &&
-				   bitset_has(&mentions->nodes, number)) ||
+			   (mentions->nodes && db_node_find(mentions->db, name, &number) &&
+				   bitset_has(mentions->nodes, number)) ||
 			   (db_group_find(mentions->db, name, &number) &&
 				   bitset_has(&mentions->groups, number));
 }
@@ -90,8 +91,7 @@ static bool plan_mentions_by(struct plan_mentions *mentions, bool node, uint32_t
 
 /* ---- names of deleted and renamed objects ---- */
 
-/* Returns a text such as "n[1:12]", cut if it is too long; the caller frees it. */
-static char *plan_notes_list_names(const struct plan_names *names)
+char *plan_list_names(const struct plan_names *names)
 {
 	char *text = noderange_fold((const char *const *)names->at, names->n);
 	size_t len = strlen(text);
@@ -104,109 +104,154 @@ static char *plan_notes_list_names(const struct plan_names *names)
 	return text;
 }
 
-/* Finds the groups whose noderange mentions a deleted object, and those whose candidates mention a deleted group. */
-static int plan_notes_find_groups(struct plan *plan, struct plan_mentions *mentions)
+/* Visits the suspects, one piece at a time. */
+struct referrer_search {
+	struct plan *plan;
+	struct plan_mentions mentions;
+	bool of_group;
+	uint32_t number;
+};
+
+int plan_find_referrers(struct plan *plan, const struct db *db, struct err *err UNUSED)
 {
-	CLEANUP(freep) uint32_t *groups = NULL;
-	size_t n = db_groups_sorted(mentions->db, &groups);
+	size_t end = plan_piece_end(plan, 1);
+	uint32_t number;
 
-	for (; plan->groups_searched < n; plan->groups_searched++) {
-		uint32_t group = groups[plan->groups_searched];
-		const char *name = db_group_name(mentions->db, group);
-		const char *text = db_group_noderange(mentions->db, group);
+	if (plan->made == 0)
+		db_references_unindexed(db, &plan->suspects);
+	for (; plan->made < end; plan->made++) {
+		const char *name = plan->jobs[plan->made].object;
 
-		if (mentions->work >= NAMES_MAX)
-			return -EAGAIN;
-		if (*text && !text_eq(name, plan->group) && plan_mentions_in_text(mentions, text))
-			plan_names_add(&plan->by_noderange, name);
-		if (mentions->group && plan_mentions_by(mentions, false, group))
-			plan_names_add(&plan->by_candidates, name);
+		db_references_find(db, name, &plan->suspects);
+		if (!plan->about_group && db_node_find(db, name, &number))
+			bitset_add(&plan->subjects, number);
 	}
-	return 0;
-}
-
-/* Notes groups whose noderange mentions a deleted object, and is therefore invalid from now on. */
-static void plan_notes_about_groups(struct plan *plan, const char *what)
-{
-	CLEANUP(freep) char *list = NULL;
-
-	if (!plan->by_noderange.n)
-		return;
-	list = plan_notes_list_names(&plan->by_noderange);
-	plan_names_addf(&plan->notes,
-		"The noderange of %s %s refers to %s: the noderange is invalid until you set it "
-		"again",
-		plan->by_noderange.n == 1 ? "group" : "groups", list, what);
-}
-
-/* Adds nodes whose own candidates mention the group to plan->names. plan->made counts the node
- * numbers of the database. */
-static int plan_notes_find_candidates(struct plan *plan, struct plan_mentions *mentions)
-{
-	size_t end = plan->made + NODES_OF_A_PIECE;
-	uint32_t node;
-
-	while (bitset_next(db_nodes(mentions->db), (uint32_t)plan->made, &node)) {
-		if (node >= end || mentions->work >= NAMES_MAX) {
-			plan->made = node;
-			return -EAGAIN;
-		}
-		if (plan_mentions_by(mentions, true, node))
-			plan_names_add(&plan->names, db_node_name(mentions->db, node));
-		plan->made = (size_t)node + 1;
-	}
-	return 0;
-}
-
-static void plan_notes_about_candidates(struct plan *plan, const char *what)
-{
-	const struct plan_names *of_groups = &plan->by_candidates, *of_nodes = &plan->names;
-	CLEANUP(freep) char *these = NULL;
-	CLEANUP(freep) char *those = NULL;
-
-	if (!of_groups->n && !of_nodes->n)
-		return;
-	these = plan_notes_list_names(of_groups);
-	those = plan_notes_list_names(of_nodes);
-	plan_names_addf(&plan->notes,
-		DB_CANDIDATES
-		" of %s%s%s%s%s refers to %s: it yields no candidate until you set it again",
-		of_groups->n ? "group " : "", these, of_groups->n && of_nodes->n ? " and " : "",
-		of_nodes->n ? "node " : "", those, what);
-}
-
-int plan_note_group_gone(struct plan *plan, const struct db *db, struct err *err UNUSED)
-{
-	struct plan_mentions mentions = {.db = db, .group = plan->group};
-	CLEANUP(freep) char *what = NULL;
-
-	if (plan_notes_find_candidates(plan, &mentions) < 0 ||
-		plan_notes_find_groups(plan, &mentions) < 0)
+	if (plan->made < plan->n_jobs)
 		return -EAGAIN;
-	what = plan->to ? xasprintf("%s, which was renamed to %s", plan->group, plan->to)
-			: xasprintf("%s, which no longer exists", plan->group);
-	plan_notes_about_groups(plan, what);
-	plan_notes_about_candidates(plan, what);
+	if (plan->to)
+		return 0;
+	/* The values of deleted objects go with them. */
+	bitset_subtract(&plan->suspects.nodes, &plan->subjects);
+	if (plan->about_group && db_group_find(db, plan->group, &number))
+		bitset_remove(&plan->suspects.groups, number);
 	return 0;
 }
 
-int plan_note_nodes_gone(struct plan *plan, const struct db *db, struct err *err UNUSED)
+static bool search_matches(struct referrer_search *s, const struct db_reference *reference)
 {
-	struct plan_mentions mentions = {.db = db};
 	uint32_t node;
-	int rc;
 
-	for (size_t i = 0; i < plan->n_jobs; i++) {
-		if (db_node_find(db, plan->jobs[i].object, &node))
-			bitset_add(&mentions.nodes, node);
+	if (reference->kind == DB_REFERENCE_NODE)
+		return db_node_find(s->mentions.db, reference->text, &node) &&
+		       bitset_has(&s->plan->subjects, node);
+	/* A member is a candidate under its name, whether or not it has a node. */
+	if (!s->plan->about_group && text_eq(reference->attribute, DB_CANDIDATES))
+		return false;
+	return reference->kind == DB_REFERENCE_NODERANGE &&
+	       plan_mentions_in_text(&s->mentions, reference->text);
+}
+
+/* NULL: too many attributes have their note already. */
+static struct plan_referrers *plan_referrers_of(struct plan *plan, const char *attribute)
+{
+	for (size_t i = 0; i < plan->n_referrers; i++) {
+		if (text_eq(plan->referrers[i].attribute, attribute))
+			return &plan->referrers[i];
 	}
-	rc = plan_notes_find_groups(plan, &mentions);
-	if (rc == 0)
-		plan_notes_about_groups(
-			plan, plan->n_jobs == 1 ? "this node, which no longer exists"
-						: "some of these nodes, which no longer exist");
-	bitset_done(&mentions.nodes);
-	return rc;
+	if (plan->n_referrers == ATTRIBUTES_MAX)
+		return NULL;
+	plan->referrers = xgrow(plan->referrers, plan->n_referrers, sizeof(*plan->referrers));
+	plan->referrers[plan->n_referrers] =
+		(struct plan_referrers){.attribute = xstrdup(attribute)};
+	return &plan->referrers[plan->n_referrers++];
+}
+
+static void search_on_reference(const struct db_reference *reference, void *arg)
+{
+	struct referrer_search *s = arg;
+	struct plan_referrers *referrers = NULL;
+
+	if (search_matches(s, reference))
+		referrers = plan_referrers_of(s->plan, reference->attribute);
+	if (referrers && s->of_group)
+		plan_names_add(&referrers->groups, db_group_name(s->mentions.db, s->number));
+	else if (referrers)
+		plan_names_add(&referrers->nodes, db_node_name(s->mentions.db, s->number));
+}
+
+/* Removes the objects that it has visited from the set. False: the piece is over, and some are left. */
+static bool search_visit(struct referrer_search *s, bool of_group, struct bitset *set)
+{
+	s->of_group = of_group;
+	bitset_foreach (s->number, set) {
+		size_t work;
+
+		if (s->mentions.work >= PLAN_PIECE_WORK)
+			return false;
+		work = db_references_visit(
+			s->mentions.db, of_group, s->number, search_on_reference, s);
+		s->mentions.work += work;
+		bitset_remove(set, s->number);
+	}
+	return true;
+}
+
+/* Returns the words for the deleted or renamed objects. The caller frees them. */
+static char *plan_describe_gone(const struct plan *plan)
+{
+	const struct job *job = &plan->jobs[0];
+
+	if (plan->n_jobs > 1)
+		return xstrdup("some of these nodes, which no longer exist");
+	if (job->to)
+		return xasprintf("%s, which was renamed to %s", job->object, job->to);
+	return xasprintf("%s, which no longer exists", job->group ? job->object : "this node");
+}
+
+static void plan_note_attribute(struct plan *plan, const struct plan_referrers *r)
+{
+	CLEANUP(freep) char *groups = plan_list_names(&r->groups);
+	CLEANUP(freep) char *nodes = plan_list_names(&r->nodes);
+	CLEANUP(freep) char *what = plan_describe_gone(plan);
+	const char *remedy = text_eq(r->attribute, DB_CANDIDATES)
+				     ? "it yields no candidate until you set it again"
+				     : "set it again";
+
+	if (text_eq(r->attribute, "noderange"))
+		plan_names_addf(&plan->notes,
+			"The noderange of %s %s refers to %s: the noderange is invalid until you "
+			"set it again",
+			r->groups.n == 1 ? "group" : "groups", groups, what);
+	else
+		plan_names_addf(&plan->notes, "%s of %s%s%s%s%s refers to %s: %s", r->attribute,
+			r->groups.n ? "group " : "", groups,
+			r->groups.n && r->nodes.n ? " and " : "", r->nodes.n ? "node " : "", nodes,
+			what, remedy);
+}
+
+/* Noderanges come first, because commands fail on them. */
+static int referrers_compare(const void *a, const void *b)
+{
+	const struct plan_referrers *x = a, *y = b;
+	int order = text_eq(y->attribute, "noderange") - text_eq(x->attribute, "noderange");
+
+	return order ? order : strcmp(x->attribute, y->attribute);
+}
+
+int plan_note_referrers(struct plan *plan, const struct db *db, struct err *err UNUSED)
+{
+	struct referrer_search search = {.plan = plan,
+		.mentions = {.db = db, .group = plan->group, .nodes = &plan->subjects}};
+
+	if (!search_visit(&search, true, &plan->suspects.groups) ||
+		!search_visit(&search, false, &plan->suspects.nodes))
+		return -EAGAIN;
+	if (plan->n_referrers)
+		qsort(plan->referrers, plan->n_referrers, sizeof(*plan->referrers),
+			referrers_compare);
+	for (size_t i = 0; i < plan->n_referrers; i++)
+		plan_note_attribute(plan, &plan->referrers[i]);
+	return 0;
 }
 
 /* ---- names of both a node and a group ---- */
@@ -232,7 +277,7 @@ int plan_note_hidden(struct plan *plan, const struct db *db, struct err *err UNU
 		return -EAGAIN;
 	if (!names->n)
 		return 0;
-	list = plan_notes_list_names(names);
+	list = plan_list_names(names);
 	plan_names_addf(&plan->notes,
 		"%s %s now both a node and a group: in noderanges, including candidate lists, the "
 		"name refers only to the node",
@@ -263,7 +308,7 @@ int plan_note_existing(struct plan *plan, const struct db *db, struct err *err U
 		return -EAGAIN;
 	if (!plan->n_found)
 		return 0;
-	list = plan_notes_list_names(&plan->names);
+	list = plan_list_names(&plan->names);
 	if (plan->n_found > LISTED_MAX)
 		plan_names_addf(&plan->notes, "%zu of these nodes already existed", plan->n_found);
 	else

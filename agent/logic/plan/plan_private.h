@@ -11,6 +11,7 @@
 #ifndef PLAN_PLAN_PRIVATE_H
 #define PLAN_PLAN_PRIVATE_H
 
+#include "model/db_references.h"
 #include "noderange/noderange.h"
 #include "plan/plan.h"
 #include "plan/plan_effect.h"
@@ -178,11 +179,20 @@ struct plan_kind {
  * the step must be called again. Other errors refuse the request. */
 typedef int plan_make_fn(struct plan *plan, const struct db *db, struct err *err);
 
+/* One piece of a step ends after this much work, as db_references_visit() counts it. */
+#define PLAN_PIECE_WORK ((size_t)1 << 15)
+
 struct plan_pieces {
 	struct noderange_progress *noderange;
 	struct plan *plan; /* not complete yet */
 	plan_admit_fn *admit;
 	void *admit_arg;
+};
+
+/* The objects in which one attribute mentions a deleted object. */
+struct plan_referrers {
+	char *attribute;
+	struct plan_names groups, nodes;
 };
 
 struct backup;
@@ -193,7 +203,9 @@ struct undo;
 struct plan {
 	const struct plan_kind *kind;
 	plan_make_fn *const *make; /* remaining steps of plan_make(); ends with NULL */
-	size_t made; /* position of the present step, in jobs or in nodes of the database */
+	plan_make_fn *const
+		*review; /* the same for steps that add notes after the write; NULL: none */
+	size_t made;	 /* position of the present step, in jobs or in nodes of the database */
 	struct noderange_names range; /* new nodes without a job yet */
 	struct plan_names names;      /* names that the present step has found */
 	size_t n_found;		      /* their number, if not all names are kept */
@@ -208,9 +220,11 @@ struct plan {
 	unsigned rounds; /* repetitions of the present stage */
 	bool ended;
 	bool retried; /* a condition was false */
-	/* The groups that mention a deleted object, among the first groups_searched ones: see plan_notes_find_groups(). */
-	struct plan_names by_noderange, by_candidates;
-	size_t groups_searched;
+	/* A search for references: the nodes that it is about, the objects that are still to be visited, and the result. */
+	struct bitset subjects;
+	struct db_objects suspects;
+	struct plan_referrers *referrers;
+	size_t n_referrers;
 	size_t longest_name; /* see plan_node_measure_names() */
 	char *stopped;	     /* reason given to plan_stop() */
 	char *why;	     /* reason of the first failure */
@@ -288,16 +302,34 @@ int plan_add_nodes(struct plan *plan, const struct db *db, struct plan_pieces *p
 
 /* ---- notes ---- */
 
-/* Notes noderanges and candidates that name the group of the plan, which is deleted or renamed. */
-plan_make_fn plan_note_group_gone;
-/* Notes groups that name a node of the plan, which is deleted or renamed. */
-plan_make_fn plan_note_nodes_gone;
+/* Returns a text such as "n[1:12]", cut if it is too long. The caller frees it. */
+char *plan_list_names(const struct plan_names *names);
+/* These two steps note the values that name a node or group of the plan, which is deleted or renamed. */
+plan_make_fn plan_find_referrers;
+plan_make_fn plan_note_referrers;
+/* If the requests give nodes a MAC address or UUID, the plan notes after the write which other nodes have it. */
+void plan_review_addresses(struct plan *plan, const struct db *db);
 /* Notes new names that are then those of both a node and a group. */
 plan_make_fn plan_note_hidden;
 /* Note that an object to be created exists already, or that a group to be deleted does not
  * exist. */
 plan_make_fn plan_note_existing;
 plan_make_fn plan_note_missing;
+
+/* ---- locks ---- */
+
+#define PLAN_LOCKED "Request to set deployment for a node that has locked deployment"
+
+bool plan_is_locked(const struct db *db, uint32_t node);
+/* False: the plan can't change the pending profile, arming or token of any node. */
+bool plan_may_arm(struct plan *plan, const struct db *db);
+/* An error if the unit of this node would change one of those in spite of its lock. If the node is not locked, the unit gets
+ * that as a condition. */
+int plan_check_lock(struct plan *plan, const struct db *db, const char *name, struct unit *unit,
+	struct err *err);
+/* The same error for the unit of plan->group, and nodes that stay in that group, join it or leave it. */
+int plan_check_locks(struct plan *plan, const struct db *db, const struct bitset *nodes,
+	enum membership_change membership, const struct unit *unit, struct err *err);
 
 /* ---- claims ---- */
 

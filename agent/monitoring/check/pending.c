@@ -94,10 +94,7 @@ static const char *visit_attribute(struct visit *v, const char *name)
 /* NULL: confluent does not recognize a node by this attribute. */
 static char *visit_address(struct visit *v, const char *name, const struct db_value *value)
 {
-	if (!text_eq(name, "id.uuid") &&
-		!(text_starts(name, "net.") && text_eq(strrchr(name, '.'), ".hwaddr")))
-		return NULL;
-	if (!*visit_text(v, value))
+	if (!attribute_identifies_node(name) || !*visit_text(v, value))
 		return NULL;
 	for (size_t i = 0; i < v->text.len; i++)
 		v->text.data[i] = text_lower(v->text.data[i]);

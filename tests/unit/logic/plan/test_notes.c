@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
+#include "model/db_references.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/logic/plan/plan_rig.h"
 
@@ -75,6 +77,139 @@ START_TEST(deleting_a_node_notes_the_groups_that_name_it)
 		"noderange is invalid until you set it again\n");
 	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n4-n5", NULL), 0);
 	notes(plan, &m, "");
+}
+END_TEST
+
+#define GONE " refers to this node, which no longer exists: set it again\n"
+
+/* A key that is stored, and the note when n5 is deleted. */
+static const struct {
+	const char *key, *value, *told;
+} references[] = {
+	{"nodes/n1/enclosure.manager", "n5", "enclosure.manager of node n1" GONE},
+	{"nodes/n1/enclosure.extends", "n5", "enclosure.extends of node n1" GONE},
+	{"nodes/n1/power.b.pdu", "n5", "power.b.pdu of node n1" GONE},
+	{"nodes/n1/net.ib.switch", "n{n1+4}", "net.ib.switch of node n1" GONE},
+	{"groups/g2/net.switch", "n5", "net.switch of group g2" GONE},
+	{"groups/rack1/net.switch", "n5", "net.switch of group rack1" GONE},
+	{"groups/rack1/enclosure.manager", "n{n1/3+4}", "enclosure.manager of node n[3:4]" GONE},
+	{"groups/everything/power.pdu", "n{n1/2+3}", "power.pdu of node n4" GONE},
+	{"nodes/n1/ssh.trustnodes", "n4-n5", "ssh.trustnodes of node n1" GONE},
+	{"nodes/n1/ssh.trustnodes", "n[1-500]", "ssh.trustnodes of node n1" GONE},
+	{"groups/g2/ssh.trustnodes", "x[1-500],n5", "ssh.trustnodes of group g2" GONE},
+	{"groups/g2/ssh.trustnodes", "x1-x500,n5", "ssh.trustnodes of group g2" GONE},
+	{"nodes/n1/net.switch", "n50", ""},
+	{"nodes/n1/net.hwaddr", "n5", ""},
+	{"nodes/n1/info.note", "n5", ""},
+	{"nodes/n5/net.switch", "n5", ""},
+	{"nodes/n1/collective.managercandidates", "n5", ""},
+};
+
+static void notes_of_deleting(const struct member *m, const char *nodes, const char *expected)
+{
+	struct plan *plan;
+
+	ck_assert_int_eq(plan_new_node_delete(&plan, m->db, NULL, nodes, NULL), 0);
+	notes(plan, m, expected);
+}
+
+START_TEST(deleting_a_node_notes_the_values_that_name_it)
+{
+	WORLD(w, m);
+
+	furnish_nodes(&w, &m);
+	notes_of_deleting(&m, "n5", "");
+	world_put(&w, references[_i].key, references[_i].value);
+	member_see(&m, &w, w.revision);
+	/* The second time the index answers. */
+	notes_of_deleting(&m, "n5", references[_i].told);
+	notes_of_deleting(&m, "n5", references[_i].told);
+	world_delete(&w, references[_i].key);
+	member_see(&m, &w, w.revision);
+	notes_of_deleting(&m, "n5", "");
+}
+END_TEST
+
+START_TEST(renamed_nodes_keep_their_references)
+{
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish_nodes(&w, &m);
+	set_node(&w, &m, "n3-n4", "enclosure.manager", PLAN_TYPED, "n5");
+	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "n5", "smm", NULL), 0);
+	notes(plan, &m,
+		"enclosure.manager of node n[3:4] refers to n5, which was renamed to smm: set it "
+		"again\n");
+	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "n3-n5", "m{n1}", NULL), 0);
+	notes(plan, &m,
+		"enclosure.manager of node n[3:4] refers to some of these nodes, which no longer "
+		"exist: set it again\n");
+	notes_of_deleting(&m, "n3-n5", "");
+}
+END_TEST
+
+START_TEST(a_search_visits_only_what_has_changed_or_matches)
+{
+	CLEANUP(db_objects_done) struct db_objects suspects = {0};
+	WORLD(w, m);
+	struct plan *plan;
+
+	furnish(&w, &m);
+	ck_assert_int_eq(plan_new_group_delete(&plan, m.db, NULL, "g2", NULL), 0);
+	carry_out(&w, &m, plan);
+	db_references_unindexed(m.db, &suspects);
+	db_references_find(m.db, "service", &suspects);
+	ck_assert_uint_eq(bitset_count(&suspects.nodes), 1);
+	ck_assert_uint_eq(bitset_count(&suspects.groups), 2);
+}
+END_TEST
+
+#define APART " has too: confluent can't tell these nodes apart\n"
+
+/* n5 has the MAC address 0a:01 and the UUID u, and the group g2 has the MAC address 0a:01. */
+static const struct {
+	const char *nodes, *group;
+	struct plan_change change;
+	const char *told;
+} twins[] = {
+	{"n1", NULL, {"net.hwaddr", PLAN_TYPED, "0a:01"},
+		"net.hwaddr of n1 is 0a:01, which n5" APART},
+	{"n1", NULL, {"net.ib.hwaddr", PLAN_TYPED, "0A:01"},
+		"net.ib.hwaddr of n1 is 0a:01, which n5" APART},
+	{"n9", NULL, {"id.uuid", PLAN_TYPED, "U"}, "id.uuid of n9 is u, which n5" APART},
+	{"n1-n4", NULL, {"net.hwaddr", PLAN_TYPED, "0b:01"},
+		"net.hwaddr of n1 is 0b:01, which n2" APART
+		"n[3:4] also share a MAC address or UUID with another node\n"},
+	{NULL, "rack1", {"net.hwaddr", PLAN_TYPED, "0a:{n1:02x}"},
+		"net.hwaddr of n1 is 0a:01, which n5" APART},
+	{"n2", NULL, {"groups", PLAN_TYPED, "g2"}, "net.hwaddr of n2 is 0a:01, which n5" APART},
+	{NULL, "g2", {"nodes", PLAN_TYPED, "n2"}, "net.hwaddr of n2 is 0a:01, which n5" APART},
+	{"n1-n5", NULL, {"net.hwaddr", PLAN_TYPED, "0a:{n1:02x}"}, ""},
+	{"n5", NULL, {"net.ib.hwaddr", PLAN_TYPED, "0a:01"}, ""},
+	{"n1-n4", NULL, {"net.hwaddr", PLAN_TYPED, ""}, ""},
+};
+
+START_TEST(two_nodes_with_one_address_are_noted)
+{
+	const struct plan_change *change = &twins[_i].change;
+	WORLD(w, m);
+	struct plan *plan;
+	int rc;
+
+	furnish_nodes(&w, &m);
+	set_node(&w, &m, "n5", "net.hwaddr", PLAN_TYPED, "0a:01");
+	set_node(&w, &m, "n5", "id.uuid", PLAN_TYPED, "u");
+	set_group(&w, &m, "g2", "net.hwaddr", PLAN_TYPED, "0a:01");
+	if (twins[_i].group)
+		rc = plan_new_group_set(&plan, m.db, NULL, twins[_i].group, change, 1, NULL);
+	else if (text_eq(twins[_i].nodes, "n9"))
+		rc = plan_new_node_create(&plan, m.db, NULL, "n9", false, change, 1, NULL);
+	else
+		rc = plan_new_node_set(&plan, m.db, NULL, twins[_i].nodes, change, 1, NULL);
+	ck_assert_int_eq(rc, 0);
+	world_run(&w, &m, plan);
+	notes(plan, &m, twins[_i].told);
 }
 END_TEST
 
@@ -213,6 +348,11 @@ static Suite *suite(void)
 
 	tcase_add_test(t, deleting_a_group_notes_where_it_is_named);
 	tcase_add_test(t, deleting_a_node_notes_the_groups_that_name_it);
+	tcase_add_loop_test(
+		t, deleting_a_node_notes_the_values_that_name_it, 0, ARRAY_SIZE(references));
+	tcase_add_test(t, renamed_nodes_keep_their_references);
+	tcase_add_test(t, a_search_visits_only_what_has_changed_or_matches);
+	tcase_add_loop_test(t, two_nodes_with_one_address_are_noted, 0, ARRAY_SIZE(twins));
 	tcase_add_test(t, a_name_of_a_node_and_a_group_is_noted);
 	tcase_add_test(t, creating_existing_objects_is_noted);
 	tcase_add_test(t, a_pattern_without_a_match_is_noted);

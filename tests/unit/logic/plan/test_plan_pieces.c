@@ -128,9 +128,9 @@ START_TEST(a_plan_made_in_pieces_is_the_same)
 
 	if (large[_i].taken)
 		test_put(db, large[_i].taken, "");
+	pieces = in_pieces(request, large[_i].scope, &turns);
 	whole = make(&plan, request, NULL, large[_i].scope, &err) == 0 ? told(plan)
 								       : xstrdup(err.text);
-	pieces = in_pieces(request, large[_i].scope, &turns);
 	ck_assert_str_eq(pieces, whole);
 	ck_assert_uint_gt(turns, 0);
 }
