@@ -41,7 +41,7 @@ int backup_password(struct call *call, bool twice, char **ret, struct err *err)
 		rc = backup_read_password(path, &password, err);
 	if (rc < 0)
 		return rc;
-	if (!path && !password)
+	if (!password && (!path || call->unanswered))
 		return err_set(err, -ENODATA, "no password was given");
 	if (!password || !*password)
 		return err_set(err, -ENODATA, "the password is empty");

@@ -16,6 +16,7 @@
 #include "base/macros.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/textfile.h"
 #include "cli/frame/client.h"
 
 #define LINE_MAX_BYTES ((size_t)1 << 20)
@@ -158,19 +159,31 @@ static char *terminal_ask(
 
 /* ---- questions ---- */
 
-static char *ask_read_line(FILE *in)
+/* Returns the next lines of standard input. NULL: it has ended, or an error was printed. */
+static char *ask_read_input(struct call *call)
 {
-	char *line = NULL;
-	size_t cap = 0;
-	ssize_t len = getline(&line, &cap, in);
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(LINE_MAX_BYTES);
+	struct err err = {""};
 
-	if (len < 0) {
-		free(line);
+	if (textfile_read_stream(call->in, TEXTFILE_LINE, "standard input", &text, &err) < 0) {
+		call->unanswered = true;
+		fprintf(call->err, "%s\n", err.text);
 		return NULL;
 	}
-	while (len && (line[len - 1] == '\n' || line[len - 1] == '\r'))
-		line[--len] = '\0';
-	return line;
+	return text.len ? buf_take(&text) : NULL;
+}
+
+static char *ask_read_line(struct call *call)
+{
+	CLEANUP(secret_freep) char *text = call->unread ? TAKE(call->unread) : ask_read_input(call);
+	size_t len;
+
+	if (!text)
+		return NULL;
+	len = strcspn(text, "\n");
+	if (text[len] && text[len + 1])
+		call->unread = xstrdup(text + len + 1);
+	return xstrndup(text, len);
 }
 
 char *ask_line(struct call *call, FILE *out, const char *question, const char *instead)
@@ -179,7 +192,7 @@ char *ask_line(struct call *call, FILE *out, const char *question, const char *i
 		return terminal_ask(call, question, instead, NULL);
 	fputs(question, out);
 	fflush(out);
-	return ask_read_line(call->in);
+	return ask_read_line(call);
 }
 
 bool ask_yes(struct call *call, FILE *out, const char *question, const char *instead)

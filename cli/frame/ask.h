@@ -5,7 +5,8 @@
  * Ansible may leave a terminal there that nobody watches. So while any output is redirected, a question gets a minute, and an
  * error then names the way to run the command without it: that is `instead`, such as "--yes".
  *
- * Otherwise the question is written to `out`, and the answer is awaited without a limit.
+ * Otherwise the question is written to `out`, and the answer is awaited without a limit. It is read as a text file is
+ * (base/textfile.h).
  */
 #ifndef CLI_ASK_H
 #define CLI_ASK_H

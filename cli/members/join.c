@@ -35,13 +35,13 @@ static char *join_ask(struct call *call, const char *question)
 	return line ? join_trim(line) : NULL;
 }
 
-static char *join_ask_until_given(struct call *call)
+static char *join_ask_until_given(struct call *call, const char *question)
 {
 	char *token = NULL;
 
 	do {
 		secret_free(token);
-		token = join_ask(call, "Paste the invitation here: ");
+		token = join_ask(call, question);
 	} while (token && !*token);
 	return token;
 }
@@ -68,11 +68,11 @@ static char *get_token(struct call *call, struct err *err)
 	if (path)
 		token = read_token_file(path, err);
 	else if (text_eq(given, "-"))
-		token = join_ask(call, "");
+		token = join_ask_until_given(call, "");
 	else if (given)
 		token = join_trim(given);
 	else if (!optional)
-		token = join_ask_until_given(call);
+		token = join_ask_until_given(call, "Paste the invitation here: ");
 	if ((!token || !*token) && !optional && !err->text[0])
 		err_set(err, -1, "no invitation was given (collective invite NAME prints one)");
 	if (err->text[0]) {

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/textfile.h"
 #include "cli/frame/ask.h"
+#include "plan/plan.h"
 #include "wire/frame.h"
 
 void assign_done(struct assignments *a)
@@ -22,12 +23,22 @@ void assign_done(struct assignments *a)
 	*a = (struct assignments){NULL, 0};
 }
 
+int assign_check_count(size_t n, struct err *err)
+{
+	if (n <= PLAN_CHANGES_MAX)
+		return 0;
+	return err_set(err, -E2BIG,
+		"%zu attributes in one request, at most %d are allowed: set the rest with another "
+		"command",
+		n, PLAN_CHANGES_MAX);
+}
+
 /* Takes name and value. */
 static void assign_add(struct assignments *a, char *name, enum assign_how how, char *value)
 {
 	unsigned round = 0;
 
-	/* a command line is short enough for a linear search */
+	/* assign_check_count() keeps the list short enough for a linear search. */
 	for (size_t i = 0; i < a->n; i++)
 		round += strcmp(a->list[i].name, name) == 0;
 	a->list = xrealloc(a->list, a->n + 1, sizeof(*a->list));
@@ -106,95 +117,168 @@ int assign_prompt(struct assignments *a, const char *name, struct call *call, st
 	return 0;
 }
 
+/* ---- files ---- */
+
+/*
+ * A file is split as by a shell, but only where nobody could mean something else. A password may have any character, and a wrong
+ * one is stored without a trace. So a quote or backslash that may be part of a value is refused, and so are the characters that
+ * mail programs and wikis put in the place of quotes and blanks.
+ */
+
+#define BLANKS	   " \t"
+#define QUOTES	   "'\""
+#define USE_QUOTES ": put the whole value in \"...\", with \\\" for \" and \\\\ for \\"
+
+static const struct lookalike {
+	uint32_t first, last;
+	const char *what;
+} lookalikes[] = {
+	{0x0001, 0x001f, "a control character"},
+	{0x007f, 0x009f, "a control character"},
+	{0x00a0, 0x00a0, "a special space"},
+	{0x00ab, 0x00ab, "a typographic quotation mark"},
+	{0x00ad, 0x00ad, "an invisible character"},
+	{0x00bb, 0x00bb, "a typographic quotation mark"},
+	{0x2000, 0x200a, "a special space"},
+	{0x200b, 0x200f, "an invisible character"},
+	{0x2018, 0x201f, "a typographic quotation mark"},
+	{0x2028, 0x202e, "an invisible character"},
+	{0x202f, 0x202f, "a special space"},
+	{0x205f, 0x205f, "a special space"},
+	{0x2060, 0x206f, "an invisible character"},
+	{0x3000, 0x3000, "a special space"},
+	{0xfeff, 0xfeff, "an invisible character"},
+};
+
+/* Splits one line. A word loses its quotes in place, which only makes it shorter. */
 struct splitter {
-	char *at;
-	const char *path;
-	int line;
+	char *at; /* the next character to read */
+	char *to; /* where the word continues */
 	struct err *err;
 };
 
-/* Moves to the next word; false: there is none. */
-static bool skip_blanks(struct splitter *s)
-{
-	for (;; s->at++) {
-		if (*s->at == '#')
-			s->at += strcspn(s->at, "\n");
-		if (!*s->at || !strchr(" \t\r\n", *s->at))
-			return *s->at;
-		s->line += *s->at == '\n';
-	}
-}
-
-/* Copies the quoted text that begins here to *to, and moves behind the closing quote. */
-static int assign_take_quoted(struct splitter *s, char **to)
+static int splitter_take_quoted(struct splitter *s)
 {
 	char quote = *s->at++;
-	int line = s->line;
 
 	for (; *s->at != quote; s->at++) {
 		if (*s->at == '\\' && quote == '"' && s->at[1] && strchr("\"\\", s->at[1]))
 			s->at++;
 		if (!*s->at)
-			return err_set(s->err, -EINVAL, "%s: line %d: unbalanced quotation mark",
-				s->path, line);
-		s->line += *s->at == '\n';
-		*(*to)++ = *s->at;
+			return err_set(s->err, -EINVAL, "unbalanced quotation mark");
+		*s->to++ = *s->at;
 	}
 	s->at++;
 	return 0;
 }
 
-/* Returns the word that begins here. Its quotes are removed in place, which only makes it shorter. */
-static int assign_take_word(struct splitter *s, char **ret)
+static int splitter_take_escaped(struct splitter *s)
 {
-	char *to = s->at;
-	int rc = 0;
-	char end;
+	/* These are the characters that printf %q escapes. */
+	static const char special[] = BLANKS QUOTES "\\!#$&()*,;<=>?[]^`{|}~";
 
-	*ret = to;
-	while (rc == 0 && *s->at && !strchr(" \t\r\n", *s->at)) {
-		if (*s->at == '\'' || *s->at == '"') {
-			rc = assign_take_quoted(s, &to);
-			continue;
-		}
-		if (*s->at == '\\' && s->at[1])
-			s->at++;
-		*to++ = *s->at++;
+	if (!s->at[1])
+		return err_set(s->err, -EINVAL, "a backslash does not continue a line" USE_QUOTES);
+	if (!strchr(special, s->at[1]))
+		return err_set(s->err, -EINVAL, "the backslash would be dropped" USE_QUOTES);
+	*s->to++ = s->at[1];
+	s->at += 2;
+	return 0;
+}
+
+static int splitter_take_plain(struct splitter *s)
+{
+	uint32_t code;
+	size_t len = text_next_char(s->at, strnlen(s->at, 4), &code);
+
+	for (const struct lookalike *l = lookalikes; l < lookalikes + ARRAY_SIZE(lookalikes); l++) {
+		if (l->first <= code && code <= l->last)
+			return err_set(s->err, -EINVAL,
+				"U+%04X is %s: replace it, or put the value in straight quotes",
+				(unsigned)code, l->what);
 	}
-	end = *s->at;
-	s->line += end == '\n';
-	s->at += end != '\0';
-	*to = '\0';
+	memmove(s->to, s->at, len);
+	s->to += len;
+	s->at += len;
+	return 0;
+}
+
+static bool splitter_word_ends(const struct splitter *s)
+{
+	return !*s->at || strchr(BLANKS, *s->at);
+}
+
+/* Returns the word that begins here. Quotes must enclose the word or its value. They may also adjoin each other and escaped
+ * characters, as in 'it'\''s'. */
+static int splitter_take_word(struct splitter *s, char **ret)
+{
+	bool may_quote = true, in_name = true, quoted = false;
+	int rc = 0;
+
+	*ret = s->to = s->at;
+	while (rc == 0 && !splitter_word_ends(s)) {
+		char c = *s->at;
+		bool is_quote = strchr(QUOTES, c) != NULL;
+
+		if (is_quote ? !may_quote : quoted && c != '\\')
+			return err_set(s->err, -EINVAL, "quotation mark within a value" USE_QUOTES);
+		if (is_quote)
+			rc = splitter_take_quoted(s);
+		else if (c == '\\')
+			rc = splitter_take_escaped(s);
+		else
+			rc = splitter_take_plain(s);
+		quoted = is_quote;
+		may_quote = is_quote || c == '\\' || (c == '=' && in_name);
+		in_name = in_name && c != '=' && !is_quote;
+	}
+	s->at += *s->at != '\0';
+	*s->to = '\0';
 	return rc;
+}
+
+static int assign_line(struct assignments *a, char *line, struct err *err)
+{
+	struct splitter s = {.at = line + strspn(line, BLANKS), .err = err};
+	bool open = false; /* the last word ended with its '=' */
+
+	while (*s.at && *s.at != '#') {
+		struct err why;
+		char *word;
+		int rc = assign_check_count(a->n + 1, err);
+
+		if (rc == 0)
+			rc = splitter_take_word(&s, &word);
+		if (rc < 0)
+			return rc;
+		s.at += strspn(s.at, BLANKS);
+		if (assign_word(a, word, &why) < 0)
+			return err_set(err, -EINVAL, "%s%s", why.text,
+				open ? assign_hint("=", word) : assign_hint(word, s.at));
+		open = !*a->list[a->n - 1].value;
+	}
+	return 0;
 }
 
 int assign_file(struct assignments *a, const char *path, struct err *err)
 {
-	struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
-	struct splitter s = {.path = path, .line = 1, .err = err};
-	bool open = false; /* the last word ended with its '=' */
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(FRAME_REQUEST_MAX);
 	int rc = textfile_read(path, &text, err);
+	char *rest = text.data;
 
 	if (rc == 0)
 		rc = textfile_check(&text, path, err);
-	s.at = text.data;
-	while (rc == 0 && s.at && skip_blanks(&s)) {
-		int line = s.line;
-		struct err why;
-		char *word;
-
-		rc = assign_take_word(&s, &word);
-		if (rc == 0 && assign_word(a, word, &why) < 0)
-			rc = err_set(err, -EINVAL, "%s: line %d: %s%s", path, line, why.text,
-				open ? assign_hint("=", word)
-				     : assign_hint(word, s.at + strspn(s.at, " \t")));
-		open = rc == 0 && a->n && !*a->list[a->n - 1].value;
+	for (unsigned line = 1; rc == 0 && rest; line++) {
+		rc = assign_line(a, strsep(&rest, "\n"), err);
+		if (rc < 0)
+			return err_wrap(err, rc, "%s: line %u", path, line);
 	}
 	if (rc == 0 && !a->n)
-		rc = err_set(err, -EINVAL, "%s: the file sets no attributes", path);
-	buf_wipe(&text);
+		return err_set(err, -EINVAL, "%s: the file sets no attributes", path);
 	return rc;
 }
+
+/* ---- requests ---- */
 
 static void assign_set(json *parameters, const struct assignment *one)
 {

@@ -116,7 +116,7 @@ static bool nodeattrib_collect(struct session *s, enum action action, struct ass
 {
 	struct call *call = s->call;
 	struct err err = {""};
-	int rc = 0;
+	int rc = assign_check_count((size_t)MAX(call->count - 1, 0), &err);
 
 	if (action == ACTION_FILE)
 		rc = assign_file(a, call_option(call, "set"), &err);

@@ -104,7 +104,7 @@ static json *parse_attributes(struct session *s)
 	struct call *call = s->call;
 	struct err err = {""}, why;
 	bool last;
-	int rc = 0;
+	int rc = assign_check_count((size_t)call->count - 1, &err);
 
 	for (int i = 1; rc == 0 && i < call->count; i++) {
 		const char *hint = i > 1 ? assign_hint(call->args[i - 1], call->args[i]) : "";

@@ -20,19 +20,14 @@
 
 static int read_input(FILE *in, struct buf *text, struct err *err)
 {
-	char piece[4096];
-	size_t n;
+	int rc = textfile_read_stream(in, TEXTFILE_ALL, "standard input", text, err);
 
-	while ((n = fread(piece, 1, sizeof(piece), in)) > 0) {
-		if (buf_add(text, piece, n) < 0)
-			return err_set(err, -E2BIG,
-				"standard input: too large for one request (at most %zu bytes): "
-				"use ranges such as n[1-20000], or run the command several times",
-				TARGET_MAX);
-	}
-	if (ferror(in))
-		return err_errno(err, -EIO, "standard input");
-	return textfile_decode(text, "standard input", err);
+	if (rc != -EMSGSIZE)
+		return rc;
+	return err_set(err, -E2BIG,
+		"standard input: too large for one request (at most %zu bytes): use ranges such as "
+		"n[1-20000], or run the command several times",
+		TARGET_MAX);
 }
 
 /* Appends a line to the noderange, in parentheses if it has operators that would affect the other lines. */
@@ -105,9 +100,12 @@ int target_read(struct call *call, struct err *err)
 
 /* ---- groups ---- */
 
+/* Each group takes a request of its own, so these take minutes. */
+#define GROUPS_MAX 65536
+
 static void target_add_group(struct group_names *names, const char *name, size_t len)
 {
-	names->at = xrealloc(names->at, names->n + 1, sizeof(*names->at));
+	names->at = xgrow(names->at, names->n, sizeof(*names->at));
 	names->at[names->n++] = xstrndup(name, len);
 }
 
@@ -115,13 +113,15 @@ static int target_add_groups(struct group_names *ret, const char *text, size_t l
 {
 	CLEANUP(freep) char *piece = xstrndup(text, len);
 	struct noderange_names names = {NULL};
-	int rc;
+	bool expands = strchr(piece, '[') != NULL;
+	int rc = expands ? noderange_expand(piece, &names, err) : 0;
 
-	if (!strchr(piece, '[')) {
+	if (rc == 0 && ret->n + (expands ? names.n : 1) > GROUPS_MAX)
+		rc = err_set(err, -E2BIG,
+			"more than %d groups in one command: name the rest in another command",
+			GROUPS_MAX);
+	if (rc == 0 && !expands)
 		target_add_group(ret, text, len);
-		return 0;
-	}
-	rc = noderange_expand(piece, &names, err);
 	for (size_t i = 0; rc == 0 && i < names.n; i++)
 		target_add_group(ret, names.at[i], strlen(names.at[i]));
 	noderange_names_done(&names);

@@ -24,16 +24,16 @@ static const struct mark marks[] = {
 	{"UTF-16BE", 2, "\xfe\xff"},
 };
 
-/* Removes the byte-order mark, and returns the encoding that it names. */
-static const char *take_mark(struct buf *b)
+/* Returns the byte-order mark that the text begins with. A text without one is UTF-8. */
+static const struct mark *find_mark(const struct buf *b)
 {
+	static const struct mark none = {"UTF-8", 0, ""};
+
 	for (const struct mark *mark = marks; mark < marks + ARRAY_SIZE(marks); mark++) {
-		if (b->len >= mark->len && memcmp(b->data, mark->bytes, mark->len) == 0) {
-			buf_consume(b, mark->len);
-			return mark->encoding;
-		}
+		if (b->len >= mark->len && memcmp(b->data, mark->bytes, mark->len) == 0)
+			return mark;
 	}
-	return "UTF-8";
+	return &none;
 }
 
 static int convert(struct buf *b, const char *encoding, const char *name, struct err *err)
@@ -91,11 +91,13 @@ static void convert_line_ends(struct buf *b)
 
 int textfile_decode(struct buf *b, const char *name, struct err *err)
 {
-	const char *encoding = take_mark(b);
+	const struct mark *mark = find_mark(b);
 	int rc = 0;
 
-	if (b->len && !text_eq(encoding, "UTF-8"))
-		rc = convert(b, encoding, name, err);
+	if (mark->len)
+		buf_consume(b, mark->len);
+	if (b->len && !text_eq(mark->encoding, "UTF-8"))
+		rc = convert(b, mark->encoding, name, err);
 	if (rc < 0 || !b->len)
 		return rc;
 	convert_line_ends(b);
@@ -107,6 +109,25 @@ int textfile_read(const char *path, struct buf *b, struct err *err)
 	int rc = file_read(path, b, err);
 
 	return rc < 0 ? rc : textfile_decode(b, path, err);
+}
+
+int textfile_read_stream(
+	FILE *in, enum textfile_extent extent, const char *name, struct buf *b, struct err *err)
+{
+	int c;
+
+	while ((c = getc(in)) != EOF) {
+		const char byte = (char)c;
+
+		if (buf_add(b, &byte, 1) < 0)
+			return err_set(err, -EMSGSIZE, "%s is larger than %zu bytes", name, b->max);
+		if (c == '\n' && extent == TEXTFILE_LINE &&
+			text_eq(find_mark(b)->encoding, "UTF-8"))
+			break;
+	}
+	if (ferror(in))
+		return err_errno(err, -EIO, "%s", name);
+	return textfile_decode(b, name, err);
 }
 
 int textfile_check(const struct buf *b, const char *name, struct err *err)

@@ -8,11 +8,18 @@
 #ifndef BASE_TEXTFILE_H
 #define BASE_TEXTFILE_H
 
+#include <stdio.h>
+
 #include "base/buf.h"
 #include "base/err.h"
 
 /* file_read(), then textfile_decode(). */
 int textfile_read(const char *path, struct buf *b, struct err *err) MUST_CHECK;
+/* The same for a stream. -EMSGSIZE: it exceeds b's limit. With TEXTFILE_LINE it stops after the first "\n", because the writer
+ * may wait for an answer. UTF-16 and UTF-32 are read to their end, so the result can have several lines. */
+enum textfile_extent { TEXTFILE_ALL, TEXTFILE_LINE };
+int textfile_read_stream(FILE *in, enum textfile_extent extent, const char *name, struct buf *b,
+	struct err *err) MUST_CHECK;
 /* The same for bytes that were read already. name is for error texts. A text converted from UTF-16
  * may exceed b's limit. The old bytes are wiped. */
 int textfile_decode(struct buf *b, const char *name, struct err *err) MUST_CHECK;

@@ -155,7 +155,8 @@ def test_a_password_that_release_0_1_0_took_with_its_byte_order_mark_opens(
         source, target, folder, password_file):
     with open(password_file, "w", encoding="utf-8-sig") as f:
         f.write("a word\n")
-    collective(source, "dump", folder, "-p", "-", stdin="\ufeffa word\n")
+    # Only the first mark is dropped.
+    collective(source, "dump", folder, "-p", "-", stdin="\ufeff\ufeffa word\n")
     assert collective(target, "restore", folder, "-p", password_file).err == ""
     name = "secret.hardwaremanagementpassword"
     assert collective(target, "secret", "get", "n1", name).out == "hunter2\n"

@@ -331,6 +331,10 @@ START_TEST(the_environment_is_asked_for_both_spellings)
 }
 END_TEST
 
+#define USE_QUOTES ": put the whole value in \"...\", with \\\" for \" and \\\\ for \\"
+#define WITHIN	   "quotation mark within a value" USE_QUOTES
+#define REPLACE	   ": replace it, or put the value in straight quotes"
+
 static const struct {
 	const char *text;
 	const char *parameters; /* or NULL */
@@ -341,7 +345,7 @@ static const struct {
 	{"a=1\n\n  b=2  # behind\nc=3", "{\"a\":\"1\",\"b\":\"2\",\"c\":\"3\"}", NULL},
 	{"a=x#y\n", "{\"a\":\"x#y\"}", NULL},
 	{"info.note=\"two words # and more\"\n", "{\"info.note\":\"two words # and more\"}", NULL},
-	{"a='it is'\\ so\"\\\"\\\\\\n\"", "{\"a\":\"it is so\\\"\\\\\\\\n\"}", NULL},
+	{"a='it is'\\ \"so\\\"\\\\\\n\"", "{\"a\":\"it is so\\\"\\\\\\\\n\"}", NULL},
 	{"groups,=x\r\n", "{\"groups\":{\"prepend\":\"x\"}}", NULL},
 	{"\xef\xbb\xbf"
 	 "a=1\rb=2\r\n",
@@ -354,6 +358,24 @@ static const struct {
 		": line 1: '1' is not of the form ATTRIBUTE=VALUE (write ATTRIBUTE=VALUE, without "
 		"spaces around '=')"},
 	{"a=1\nb='x\n\n", NULL, ": line 2: unbalanced quotation mark"},
+	{"a='x\ny'\n", NULL, ": line 1: unbalanced quotation mark"},
+	{"a='it'\\''s' 'b=x y' c='it'\"'\"'s' d=it\\'s\\!",
+		"{\"a\":\"it's\",\"b\":\"x y\",\"c\":\"it's\",\"d\":\"it's!\"}", NULL},
+	{"a=\"O\u2019Hare\" b=\u00fc # it's \u201cso\u201d\\\nc=''",
+		"{\"a\":\"O\u2019Hare\",\"b\":\"\u00fc\",\"c\":\"\"}", NULL},
+	{"bmcpass=it's\nlocation.u=4\nlocation.room=O'Hare\n", NULL, ": line 1: " WITHIN},
+	{"bmcpass=it's location.room=O'Hare\n", NULL, ": line 1: " WITHIN},
+	{"a=1\nb=\"x\"y\n", NULL, ": line 2: " WITHIN},
+	{"a=b=\"x\"\n", NULL, ": line 1: " WITHIN},
+	{"a=x\\\r\nb=2\n", NULL, ": line 1: a backslash does not continue a line" USE_QUOTES},
+	{"a=\"x\\\nb=2\"\n", NULL, ": line 1: unbalanced quotation mark"},
+	{"bmcuser=CORP\\admin\n", NULL, ": line 1: the backslash would be dropped" USE_QUOTES},
+	{"a=\u201cx\u201d\n", NULL, ": line 1: U+201C is a typographic quotation mark" REPLACE},
+	{"a=1\u00a0b=2\n", NULL, ": line 1: U+00A0 is a special space" REPLACE},
+	{"a=1\nb=2\u200b\n", NULL, ": line 2: U+200B is an invisible character" REPLACE},
+	{"a=1\u2028b=2\n", NULL, ": line 1: U+2028 is an invisible character" REPLACE},
+	{"a=1\fb=2\n", NULL, ": line 1: U+000C is a control character" REPLACE},
+	{"> a=1\n", NULL, ": line 1: '>' is not of the form ATTRIBUTE=VALUE"},
 	{"", NULL, ": the file sets no attributes"},
 	{"# nothing\n", NULL, ": the file sets no attributes"},
 };
