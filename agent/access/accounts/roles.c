@@ -14,6 +14,9 @@
 
 #define ALLOWED "allowedbyrole"
 #define DENIED	"deniedbyrole"
+/* The accounts of BMCs. The built-in rules deny Operator their paths, and no others. */
+#define BMC_USERS "/configuration/management_controller/users/"
+#define OPERATOR  "Operator"
 /* Merge keys within merge keys. The limit also ends a cycle. */
 #define MERGES_MAX 4
 /* So many keys and patterns are checked for mistakes. Aliases can multiply them without bound. */
@@ -40,7 +43,7 @@ static const char builtin[] =
 	"  start: [/sessions/current/async]\n"
 	"deniedbyrole:\n"
 	" Operator:\n"
-	"  update: [/node*/configuration/management_controller/users/*]\n";
+	"  update: [/node*" BMC_USERS "*]\n";
 
 struct roles {
 	yaml_document_t site, builtin;
@@ -208,6 +211,89 @@ void roles_free(struct roles *roles)
 	free(roles);
 }
 
+/* ---- searching ---- */
+
+struct search {
+	yaml_document_t *doc;
+	const char *path;
+	const char *naming; /* only patterns that contain this text count */
+	bool denies;
+};
+
+/* True: the list of an operation has a pattern for the path. A malformed list allows nothing, and denies everything. */
+static bool search_list(const struct search *s, const yaml_node_t *list)
+{
+	if (list->type == YAML_MAPPING_NODE || node_is_null(list))
+		return s->denies;
+	if (list->type == YAML_SCALAR_NODE) {
+		/* Confluent takes each character of a string for a pattern. The stricter reading counts. */
+		const char *text = node_text(list);
+		bool by_character = strpbrk(text, text_eq(s->path, "/") ? "*?/" : "*") != NULL;
+		bool as_list = strstr(text, s->naming) && roles_match(text, s->path);
+
+		return s->denies ? by_character || as_list : by_character && as_list;
+	}
+	for (const yaml_node_item_t *item = list->data.sequence.items.start;
+		item < list->data.sequence.items.top; item++) {
+		const yaml_node_t *pattern = yaml_document_get_node(s->doc, *item);
+
+		if (!node_text(pattern) || node_is_null(pattern))
+			return s->denies;
+		if (strstr(node_text(pattern), s->naming) &&
+			roles_match(node_text(pattern), s->path))
+			return true;
+	}
+	return false;
+}
+
+static bool document_allows(yaml_document_t *doc, const char *role, const char *operation,
+	const char *path, const char *naming)
+{
+	const struct search s = {.doc = doc, .path = path, .naming = naming};
+	const yaml_node_t *entry = node_get(doc, document_section(doc, ALLOWED), role, 0);
+	const yaml_node_t *list = node_get(doc, entry, operation, 0);
+
+	return list && search_list(&s, list);
+}
+
+/* Follows the keys, which end with NULL, from the node to lists of denials. A key that appears twice counts both times. */
+static bool search_denials(const struct search *s, const yaml_node_t *node, const char *const *keys)
+{
+	const yaml_node_t *last;
+
+	if (!keys[0])
+		return search_list(s, node);
+	/* A section may be empty, but not the entry of a role. */
+	if (node->type != YAML_MAPPING_NODE)
+		return !keys[1];
+	last = node_get(s->doc, node, keys[0], 0);
+	for (const yaml_node_pair_t *pair = node->data.mapping.pairs.start;
+		pair < node->data.mapping.pairs.top; pair++) {
+		const yaml_node_t *value = yaml_document_get_node(s->doc, pair->value);
+
+		if (value != last &&
+			text_eq(node_text(yaml_document_get_node(s->doc, pair->key)), keys[0]) &&
+			search_denials(s, value, keys + 1))
+			return true;
+	}
+	return last && search_denials(s, last, keys + 1);
+}
+
+static bool document_denies(
+	yaml_document_t *doc, const char *role, const char *operation, const char *path)
+{
+	const struct search s = {.doc = doc, .path = path, .naming = "", .denies = true};
+	const char *const keys[] = {DENIED, role, operation, NULL};
+	const yaml_node_t *root = yaml_document_get_root_node(doc);
+
+	return root && search_denials(&s, root, keys);
+}
+
+static bool document_has_role(yaml_document_t *doc, const char *role)
+{
+	return node_get(doc, document_section(doc, ALLOWED), role, 0) != NULL;
+}
+
 /* ---- mistakes ---- */
 
 struct check {
@@ -284,8 +370,9 @@ static int check_string(const struct check *c, const yaml_node_t *key, const cha
 	const char *effect = text_eq(c->section, ALLOWED) ? "allows" : "denies";
 	struct err mistake;
 
-	err_set(&mistake, 0, "has a string instead of a list, which %s %s: put it in [ ]", effect,
-		strchr(text, '*') ? "everything" : "nothing below /");
+	err_set(&mistake, 0,
+		"has a string instead of a list, which %s %s in the web interface: put it in [ ]",
+		effect, strchr(text, '*') ? "everything" : "nothing below /");
 	return check_fail(c, key, mistake.text);
 }
 
@@ -342,11 +429,6 @@ static int check_operation(struct check *c, const yaml_node_t *key, const yaml_n
 	return 0;
 }
 
-static bool document_has_role(yaml_document_t *doc, const char *role)
-{
-	return node_get(doc, document_section(doc, ALLOWED), role, 0) != NULL;
-}
-
 static int check_role(struct check *c, const yaml_node_t *key, const yaml_node_t *entry)
 {
 	const char *role = node_text(key);
@@ -376,14 +458,34 @@ static int check_section(struct check *c, const yaml_node_t *key, const yaml_nod
 	return check_entries(c, section, check_role, 0);
 }
 
+/* In confluent, a site's denials for Operator replace the built-in one. */
+static int check_bmc_users(struct roles *roles, struct err *err)
+{
+	static const char path[] = "/noderange/n1" BMC_USERS "2";
+	yaml_document_t *site = &roles->site;
+	const yaml_node_t *entry = node_get(site, document_section(site, DENIED), OPERATOR, 0);
+
+	if (!entry || document_denies(site, OPERATOR, "update", path) ||
+		!roles_allow(roles, OPERATOR, "update", path) ||
+		!roles_deny(roles, OPERATOR, "update", path))
+		return 0;
+	return err_set(err, -EINVAL,
+		"line %zu: these denials replace the built-in one, so the web interface "
+		"lets " OPERATOR " change the accounts of BMCs: add '/node*" BMC_USERS
+		"*' to update",
+		entry->start_mark.line + 1);
+}
+
 int roles_check(struct roles *roles, struct err *err)
 {
 	const yaml_node_t *root = yaml_document_get_root_node(&roles->site);
 	struct check c = {.roles = roles, .err = err};
+	int rc;
 
 	if (!root || node_is_null(root))
 		return 0;
-	return check_entries(&c, root, check_section, 0);
+	rc = check_entries(&c, root, check_section, 0);
+	return rc < 0 ? rc : check_bmc_users(roles, err);
 }
 
 /* ---- rules ---- */
@@ -413,45 +515,18 @@ json *roles_of_site(struct roles *roles)
 	return names;
 }
 
-/* 1: a pattern matches. 0: none does. -EINVAL: the entry is malformed. */
-static int roles_search(struct roles *roles, const char *section, const char *role,
-	const char *operation, const char *path)
-{
-	yaml_document_t *doc = &roles->site;
-	const yaml_node_t *entry = node_get(doc, document_section(doc, section), role, 0), *list;
-
-	if (!entry) {
-		doc = &roles->builtin;
-		entry = node_get(doc, document_section(doc, section), role, 0);
-	}
-	if (entry && entry->type != YAML_MAPPING_NODE)
-		return -EINVAL;
-	list = node_get(doc, entry, operation, 0);
-	if (!list)
-		return 0;
-	if (list->type == YAML_MAPPING_NODE || node_is_null(list))
-		return -EINVAL;
-	/* confluent takes each character of a string for a pattern */
-	if (list->type == YAML_SCALAR_NODE)
-		return strpbrk(node_text(list), text_eq(path, "/") ? "*?/" : "*") != NULL;
-	for (const yaml_node_item_t *item = list->data.sequence.items.start;
-		item < list->data.sequence.items.top; item++) {
-		const yaml_node_t *pattern = yaml_document_get_node(doc, *item);
-
-		if (!node_text(pattern) || node_is_null(pattern))
-			return -EINVAL;
-		if (roles_match(node_text(pattern), path))
-			return 1;
-	}
-	return 0;
-}
-
 bool roles_allow(struct roles *roles, const char *role, const char *operation, const char *path)
 {
-	return roles_search(roles, ALLOWED, role, operation, path) > 0;
+	yaml_document_t *doc =
+		document_has_role(&roles->site, role) ? &roles->site : &roles->builtin;
+
+	return document_allows(doc, role, operation, path, "");
 }
 
 bool roles_deny(struct roles *roles, const char *role, const char *operation, const char *path)
 {
-	return roles_search(roles, DENIED, role, operation, path) != 0;
+	if (document_denies(&roles->site, role, operation, path))
+		return true;
+	return document_denies(&roles->builtin, role, operation, path) &&
+	       !document_allows(&roles->site, role, operation, path, BMC_USERS);
 }

@@ -1,13 +1,18 @@
 /*
  * struct roles: what each role of confluent may request. These are confluent's own rules for Operator and Monitor, and
- * those of the site's file authorization.yaml, where the entry of a role replaces confluent's in the same section:
+ * those of the site's file authorization.yaml, where the entry of a role replaces what confluent allows it:
  *
  *     allowedbyrole:
  *       Power: {retrieve: ['*'], update: ['/node*state']}
  *     deniedbyrole:
  *       Power: {update: ['/node*storage*']}
  *
- * Nothing here does I/O. Where confluent would fail on a malformed entry, the request is not allowed.
+ * Nothing here does I/O. A slip in the file grants less than in confluent:
+ *
+ * - A string in the place of a list never allows more, or denies less, than a list of it would.
+ * - Denials add up, also those under a key that appears twice.
+ * - The built-in ban on the accounts of BMCs holds unless a pattern of allowedbyrole spells out their path.
+ * - Where confluent would fail on a malformed entry, the request is not allowed.
  */
 #ifndef ACCOUNTS_ROLES_H
 #define ACCOUNTS_ROLES_H

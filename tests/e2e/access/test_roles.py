@@ -679,7 +679,7 @@ def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
         assert not ada.refuses("retrieve", "/")
         assert "authorization.yaml: line 2" in str(wait_finding(server.agent, "roles_invalid", "mgt1"))
         write_rules(server, "allowedbyrole:\n  Monitor: {retrieve: /node*/power/state}\n")
-        assert not mona.refuses("retrieve", "/users/")
+        assert mona.refuses("retrieve", "/users/") and not mona.refuses("retrieve", "/nodes/n1/power/state")
         assert "which allows everything" in str(wait_finding(site.agents[1], "roles_mistake", "mgt1"))
         wait_no_finding(server.agent, "roles_invalid")
         write_rules(server, RULES)
@@ -688,6 +688,8 @@ def test_a_changed_file_counts_at_once_and_a_broken_one_allows_nothing(site):
         write_rules(server, "deniedbyrole: {Operator: {update: ['/nodes/storage*']}}")
         assert not mona.refuses("retrieve", "/nodes/")
         assert "instead of /nodes/" in str(wait_finding(server.agent, "roles_mistake", "mgt1"))
+        with here(site, "otto") as otto:
+            assert otto.refuses("update", "/nodes/x/configuration/management_controller/users/2")
         write_rules(server, RULES)
 
 

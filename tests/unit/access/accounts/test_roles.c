@@ -55,7 +55,15 @@ static const struct {
 	{"allowedbyrole: {Operator: {update: ['*']}, Operator: {}}", false, false},
 	{"allowedbyrole: {Operator: {update: '*'}}", true, false},
 	{"allowedbyrole: {Operator: {update: /nodes/n1/identify}}", false, false},
+	{"allowedbyrole: {Operator: {update: /node*/power/state}}", false, false},
+	{"allowedbyrole: {Operator: {update: /node*/identify}}", true, false},
 	{"allowedbyrole: {Operator: }", false, false},
+	{"deniedbyrole: {Operator: {update: /nodes/n1/identify}}", true, true},
+	{"deniedbyrole: {Operator: {update: /node*/power/state}}", true, true},
+	{"deniedbyrole: {Operator: {update: ['*fy'], update: [/x]}}", true, true},
+	{"deniedbyrole: {Operator: {update: ['*fy']}, Operator: {}}", true, true},
+	{"deniedbyrole: {Operator: {update: ['*fy']}}\ndeniedbyrole:", true, true},
+	{"deniedbyrole:", true, false},
 	{"deniedbyrole: {Operator: {update: [/x, '*fy']}}", true, true},
 	{"deniedbyrole: {Operator: {delete: ['*']}}", true, false},
 	{"deniedbyrole: {Operator: {update: }}", true, true},
@@ -77,6 +85,40 @@ START_TEST(the_file_replaces_the_entries_of_roles)
 	ck_assert(
 		roles_deny(roles, "Operator", "update", "/nodes/n1/identify") == files[_i].denied);
 	ck_assert(roles_allow(roles, "Monitor", "retrieve", "/nodes/"));
+	roles_free(roles);
+}
+END_TEST
+
+#define BMC_USERS "/node*/configuration/management_controller/users/*"
+
+static const struct {
+	const char *file;
+	bool denied;
+} bans[] = {
+	{"", true},
+	{"deniedbyrole: {Operator: {delete: ['*']}}", true},
+	{"deniedbyrole: {Operator: {update: []}}", true},
+	{"deniedbyrole: {Operator: {}}\nallowedbyrole: {Operator: {update: ['*', "
+	 "/node*/configuration/*]}}",
+		true},
+	{"allowedbyrole: {Other: {update: [" BMC_USERS "]}}", true},
+	{"allowedbyrole: {Operator: {update: ['*', "
+	 "/node*/configuration/management_controller/users/3]}}",
+		true},
+	{"allowedbyrole: {Operator: {update: ['*', " BMC_USERS "]}}", false},
+	{"allowedbyrole: {Operator: {update: [" BMC_USERS
+	 "]}}\ndeniedbyrole: {Operator: {update: ['*/2']}}",
+		true},
+};
+
+START_TEST(the_accounts_of_bmcs_are_denied_unless_they_are_named)
+{
+	struct roles *roles = NULL;
+
+	ck_assert_int_eq(roles_parse(&roles, bans[_i].file, strlen(bans[_i].file), NULL), 0);
+	ck_assert(roles_deny(roles, "Operator", "update",
+			  "/nodes/n1/configuration/management_controller/users/2") ==
+		  bans[_i].denied);
 	roles_free(roles);
 }
 END_TEST
@@ -109,7 +151,7 @@ static const struct {
 	{"", NULL},
 	{"---\n# nothing\n", NULL},
 	{"\xef\xbb\xbf"
-	 "deniedbyrole:\r\n  Operator:\r\n    update:\r\n    - /x\r\n",
+	 "deniedbyrole:\r\n  Operator:\r\n    update:\r\n    - " BMC_USERS "\r\n",
 		NULL},
 	{"allowedbyrole: {A: &a {start: ['*']}, B: {<<: [*a], start: []}}", NULL},
 	{"deniedbyrole: {A: {}}\nallowedbyrole: {A: {}}", NULL},
@@ -128,8 +170,13 @@ static const struct {
 		"'/nodes/s*' has no effect on commands"},
 	{"deniedbyrole: {Operator: {delete: [/node*/x, /nodes/*]}}", "has no effect on commands"},
 	{"deniedbyrole: {Operator: {update: [/nodes/s*, /noderange/*s*]}}", NULL},
-	{"deniedbyrole: {Operator: {update: ['/nodes/n[12]/*', '/noderange/n[12]/*']}}", NULL},
-	{"deniedbyrole: {Operator: {start: [/nodes/s*], create: [/nodes/*/shell/*]}}", NULL},
+	{"\ndeniedbyrole: {Operator: {delete: ['*']}}",
+		"line 2: these denials replace the built-in"},
+	{"deniedbyrole: {Operator: {}}\nallowedbyrole: {Operator: {update: [" BMC_USERS "]}}",
+		NULL},
+	{"deniedbyrole: {Operator: {}}\nallowedbyrole: {Operator: {update: [/x]}}", NULL},
+	{"deniedbyrole: {Monitor: {update: ['/nodes/n[12]/*', '/noderange/n[12]/*']}}", NULL},
+	{"deniedbyrole: {Monitor: {start: [/nodes/s*], create: [/nodes/*/shell/*]}}", NULL},
 	{"allowedbyrole: {A: {update: [/nodes/s*]}}", NULL},
 	{"deniedbyrole: {Operator: {update: }}", "needs a list of patterns"},
 	{"deniedbyrole: {Operator: [update]}", "needs a mapping of operations"},
@@ -158,6 +205,8 @@ static Suite *roles_suite(void)
 	tcase_add_loop_test(tc, patterns_match_as_in_python, 0, ARRAY_SIZE(patterns));
 	tcase_add_loop_test(tc, the_file_replaces_the_entries_of_roles, 0, ARRAY_SIZE(files));
 	tcase_add_loop_test(tc, an_invalid_file_is_refused_with_its_line, 0, ARRAY_SIZE(invalid));
+	tcase_add_loop_test(
+		tc, the_accounts_of_bmcs_are_denied_unless_they_are_named, 0, ARRAY_SIZE(bans));
 	tcase_add_loop_test(tc, a_mistake_is_named, 0, ARRAY_SIZE(checked));
 	suite_add_tcase(suite, tc);
 	return suite;
