@@ -20,6 +20,33 @@
 #define SALT_BYTES  8
 #define HASH_BYTES  32
 
+/* The attributes that confluent uses. */
+static const struct account_attribute {
+	const char *name;
+	bool of_group; /* a user group can have it, too */
+	bool harmless; /* a redacted dump shows it */
+} attributes[] = {
+	{"name", true, true},
+	{"id", true, true},
+	{"role", true, true},
+	{"displayname", false, true},
+	{"password", false, false},
+	{ACCOUNT_HASH, false, false},
+	{"authenticators", false, false},
+	{"authid", false, false},
+	{"webauthid", false, false},
+	{"secret.apikey", false, false},
+};
+
+static const struct account_attribute *account_find_attribute(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(attributes); i++) {
+		if (text_eq(attributes[i].name, name))
+			return &attributes[i];
+	}
+	return NULL;
+}
+
 const char *account_noun(enum account_kind kind)
 {
 	return kind == ACCOUNT_USER ? "user" : "usergroup";
@@ -56,6 +83,38 @@ int account_check_new_name(enum account_kind kind, const char *name, struct err 
 		"\"%s\" is not a valid %s name: it must not contain '/', or begin or end with a "
 		"space",
 		text_printable(name, len, shown), account_noun(kind));
+}
+
+int account_check_attributes(enum account_kind kind, const json *changes, struct err *err)
+{
+	char shown[TEXT_PRINTABLE_MAX];
+	const json *it;
+
+	json_foreach (it, changes) {
+		const char *name = json_name(it);
+		const struct account_attribute *row = account_find_attribute(name);
+
+		if (json_is_null(it) || (row && (kind == ACCOUNT_USER || row->of_group)))
+			continue;
+		return err_set(err, -EINVAL, "%s attribute is invalid: a %s has %s",
+			text_printable(name, strlen(name), shown), account_noun(kind),
+			kind == ACCOUNT_USER ? "role, password and displayname" : "only a role");
+	}
+	return 0;
+}
+
+json *account_redact(const json *record)
+{
+	json *redacted = json_new_object();
+	const json *it;
+
+	json_foreach (it, record) {
+		const struct account_attribute *row = account_find_attribute(json_name(it));
+
+		json_set(redacted, json_name(it),
+			row && row->harmless ? json_clone(it) : json_new_str(ACCOUNT_REDACTED));
+	}
+	return redacted;
 }
 
 /* An exact name counts before an abbreviation, and confluent's roles before those of the site. */

@@ -1,7 +1,7 @@
 /*
  * The record of a user or user group of confluent: a JSON object as in confluent's database, such as
- * {"id":"100000","role":"Operator","cryptpass":"SALT!HASH"}. Other members are kept as they come, because confluent
- * stores what it likes there, for example security keys.
+ * {"id":"100000","role":"Operator","cryptpass":"SALT!HASH"}. A record from a backup keeps any other member. A request
+ * may only set those that confluent uses.
  *
  * One name or value that confluent can't load makes it refuse its whole database, so these checks refuse it first.
  */
@@ -26,6 +26,11 @@ const char *account_area(enum account_kind kind);
 int account_check_name(enum account_kind kind, const char *name, struct err *err) MUST_CHECK;
 /* The same for a name that is typed. It must also be a part of a path, which an imported one may not be. */
 int account_check_new_name(enum account_kind kind, const char *name, struct err *err) MUST_CHECK;
+/* -EINVAL: the changes set an attribute that confluent does not use, such as a mistyped "password". They may remove any. */
+int account_check_attributes(
+	enum account_kind kind, const json *changes, struct err *err) MUST_CHECK;
+/* Returns a copy of the record in which each value that is not known to be harmless is ACCOUNT_REDACTED. */
+json *account_redact(const json *record);
 /* Makes a new record of `base` (may be NULL) and `changes`, in which null removes an attribute. Completes an
  * abbreviated role in the changes. That of `base` stays as it is: any text, or null, which allows nothing.
  * Ignores "name" and "id" of the changes; id is that of the new record, NULL for none. */

@@ -221,7 +221,9 @@ static int users_check_parameters(const struct resource_request *request, struct
 		(!json_text(password) || strlen(json_text(password)) > ACCOUNT_PASSWORD_MAX))
 		return err_set(err, -EINVAL, "password must be a string of at most %d bytes",
 			ACCOUNT_PASSWORD_MAX);
-	return 0;
+	if (text_eq(request->operation, "delete"))
+		return 0;
+	return account_check_attributes(users_kind(request), parameters, err);
 }
 
 void resource_change_account(struct resource_request *request)

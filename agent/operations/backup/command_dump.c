@@ -478,12 +478,11 @@ static void dump_accounts(const struct dump *dump, const json *view, enum accoun
 	const json *it;
 
 	json_foreach (it, json_get(view, account_area(kind))) {
-		json *frame = json_new_object(), *entry;
+		json *frame = json_new_object();
 
 		json_set_str(frame, account_noun(kind), json_name(it));
-		entry = json_set(frame, "entry", json_clone(it));
-		if (dump->options.redact && json_get(entry, ACCOUNT_HASH))
-			json_replace_str(entry, ACCOUNT_HASH, DUMP_REDACTED);
+		json_set(
+			frame, "entry", dump->options.redact ? account_redact(it) : json_clone(it));
 		api_request_reply(dump->cmd->req, frame);
 	}
 }

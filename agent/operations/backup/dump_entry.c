@@ -12,6 +12,7 @@
 #include "copy/replica.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "model/deployment.h"
 #include "model/keys.h"
 #include "record/records.h"
 
@@ -47,6 +48,10 @@ static bool dump_entry_add(const char *name, const struct db_value *value, void 
 	if (value->inherited || value->kind == DB_UNSET || !attribute)
 		return true;
 	e->bytes += strlen(name) + value->len;
+	if (e->redact && value->len && text_eq(name, APIKEY_SEALED)) {
+		json_set_str(e->object, name, DUMP_REDACTED);
+		return true;
+	}
 	item = json_set(e->object, name, json_new_object());
 	if (value->kind == DB_HIDDEN)
 		json_set_str(item, attribute->kind == ATTRIBUTE_HASH ? "hashvalue" : "cryptvalue",

@@ -130,7 +130,7 @@ static void report_account(struct restore_accounts *r, enum account_kind kind, c
 		backup_report(r->reader->backup, account_noun(kind), name, json_text(it));
 }
 
-/* Checks a new name and a changed role as a command does, and completes an abbreviated role. Removes the mark. */
+/* Checks the attributes, a new name and a changed role as a command does, and completes an abbreviated role. Removes the mark. */
 static int check_edited(struct restore_accounts *r, enum account_kind kind, const char *name,
 	json *attributes, struct err *err)
 {
@@ -143,6 +143,8 @@ static int check_edited(struct restore_accounts *r, enum account_kind kind, cons
 	int rc = accounts_get(r->accounts, kind, name, &here, &revision, NULL);
 
 	json_remove(attributes, BACKUP_EDIT_MARK);
+	if (account_check_attributes(kind, attributes, err) < 0)
+		return -EINVAL;
 	if (unedited)
 		return 0;
 	if (rc == -ENOENT && account_check_new_name(kind, name, err) < 0)
@@ -154,6 +156,17 @@ static int check_edited(struct restore_accounts *r, enum account_kind kind, cons
 	if (rc == 0)
 		json_replace_str(attributes, "role", json_text(json_get(typed, "role")));
 	return rc;
+}
+
+static void add_present_attribute(struct restore_accounts *r, enum account_kind kind,
+	const char *name, const char *attribute, json *attributes)
+{
+	CLEANUP(json_wipep) json *here = NULL;
+	int64_t revision;
+
+	if (accounts_get(r->accounts, kind, name, &here, &revision, NULL) == 0 &&
+		json_get(here, attribute))
+		json_set(attributes, attribute, json_clone(json_get(here, attribute)));
 }
 
 static void add_present_attributes(
@@ -236,17 +249,21 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		return err_set(
 			err, -EINVAL, "it has no role: add one, such as \"role\": \"Monitor\"");
 	json_foreach (it, entry) {
-		if (!text_eq(json_name(it), ACCOUNT_HASH) ||
-			!text_eq(json_text(it), ACCOUNT_REDACTED)) {
+		bool password = text_eq(json_name(it), ACCOUNT_HASH);
+
+		if (!text_eq(json_text(it), ACCOUNT_REDACTED) || text_eq(json_name(it), "role")) {
 			json_set(attributes, json_name(it), json_clone(it));
 			continue;
 		}
 		if (!r->reader->without_secrets)
 			return err_set(err, -EINVAL,
-				"the password was redacted (--without-secrets leaves such values "
-				"out)");
+				"%s was redacted (--without-secrets leaves such values out)",
+				password ? "the password" : "a value");
 		r->reader->left_out++;
-		action = ACCOUNT_REPLACE_BUT_PASSWORD;
+		if (password)
+			action = ACCOUNT_REPLACE_BUT_PASSWORD;
+		else
+			add_present_attribute(r, kind, name, json_name(it), attributes);
 	}
 	if (r->reader->config && check_edited(r, kind, name, attributes, err) < 0) {
 		char shown[TEXT_PRINTABLE_MAX];

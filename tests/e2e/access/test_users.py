@@ -70,6 +70,9 @@ def test_wrong_requests_change_nothing(members):
             ("create", "/users/", {"name": "a/b", "role": "admin"}, 400, "is not a valid user name"),
             ("update", "/users/alice", {"role": "boss", "password": "x"}, 400, 'Unrecognized role "boss"'),
             ("update", "/users/alice", {"password": 5}, 400, "password must be a string"),
+            ("update", "/users/alice", {"passwd": "x"}, 400, "passwd attribute is invalid: a user has role, password"),
+            ("create", "/users/", {"name": "bob", "role": "admin", "Password": "x"}, 400, "Password attribute is"),
+            ("create", "/usergroups/", {"name": "g", "role": "admin", "cryptpass": "x"}, 400, "has only a role"),
             ("update", "/users/alice", {}, 400, "no request data provided"),
             ("update", "/users/bob", {"role": "admin"}, 404, "Target not found - Invalid user bob"),
             ("delete", "/usergroups/alice", {}, 404, "Target not found - Invalid usergroup alice"),
@@ -81,13 +84,35 @@ def test_wrong_requests_change_nothing(members):
     assert stored(mgt1) == before
 
 
-def test_changes_of_one_user_at_the_same_time_are_all_kept(members):
-    ask(members[0], "create", "/users/", name="alice", role="admin")
-    catch_up(members)
-    with ThreadPoolExecutor(6) as pool:
-        list(pool.map(lambda i: ask(members[i % 2], "update", "/users/alice", **{f"a{i}": "x"}), range(12)))
+def import_user(member, folder, **attributes):
+    save(folder, {"nodes": {}, "users": {"alice": {"role": "Monitor", **attributes}}})
+    collective(member, "restore", str(folder), "--merge")
+
+
+def test_changes_of_one_user_at_the_same_time_are_all_kept(members, tmp_path):
+    import_user(members[0], tmp_path / "import", **{f"a{i}": "x" for i in range(12)})
     catch_up(members)
     assert len(stored(members[0])["users"]["alice"]) == 2 + 12
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(lambda i: ask(members[i % 2], "update", "/users/alice", **{f"a{i}": None}), range(12)))
+    catch_up(members)
+    assert set(stored(members[0])["users"]["alice"]) == {"id", "role"}
+
+
+def test_a_redacted_dump_has_only_harmless_values(members, tmp_path):
+    mgt1, folder = members[0], str(tmp_path / "redacted")
+    hidden = {"passwd": "hunter2", "secret.apikey": "key", "authenticators": KEYS}
+    import_user(mgt1, tmp_path / "import", displayname="Alice", **hidden)
+    ask(mgt1, "update", "/users/alice", role="Operator")
+    mgt1.run("nodedefine n1 deployment.sealedapikey=sealed")
+    before = stored(mgt1)
+    assert hidden.items() <= before["users"]["alice"].items()
+    collective(mgt1, "dump", folder, "--redact")
+    assert load(folder)["users"]["alice"] == before["users"]["alice"] | dict.fromkeys(hidden, "*REDACTED*")
+    assert load(folder)["nodes"]["n1"]["deployment.sealedapikey"] == "*REDACTED*"
+    assert "was redacted" in collective(mgt1, "restore", folder, "--replace", rc=1).err
+    collective(mgt1, "restore", folder, "--replace", "--without-secrets")
+    assert stored(mgt1) == before
 
 
 def test_a_record_that_no_member_has_written_counts_for_nothing(members):

@@ -115,8 +115,9 @@ def test_unusual_values(member, tmp_path):
 
 def test_the_largest_user_and_the_most_users(world, tmp_path):
     member = world.found()[0]
-    largest = {"id": "65537", "role": "Monitor", "note": ""}
-    largest["note"] = "x" * (4096 - len(json.dumps({"role": "Monitor", "note": ""}, separators=(",", ":"))))
+    largest = {"id": "65537", "role": "Monitor", "displayname": ""}
+    empty = json.dumps({"role": "Monitor", "displayname": ""}, separators=(",", ":"))
+    largest["displayname"] = "x" * (4096 - len(empty))
     write(member, "create", "/users/", {"name": "u" * 128, "role": "Monitor"})
     write(member, "update", "/users/" + "u" * 128, largest)
     write(member, "create", "/users/", {"name": "other", "role": "Monitor"})
@@ -127,4 +128,4 @@ def test_the_largest_user_and_the_most_users(world, tmp_path):
         member, "restore", str(tmp_path / "full"), "--replace").out
     collective(member, "dump", str(tmp_path / "after"), "--skipkeys")
     after = load(tmp_path / "after")["users"]
-    assert after.keys() == users.keys() and after["u" * 128]["note"] == largest["note"]
+    assert after.keys() == users.keys() and after["u" * 128]["displayname"] == largest["displayname"]
