@@ -16,6 +16,8 @@
 /* The agent's limits for {"attributes":[…]}. */
 #define ATTRIBUTES_MAX 64
 #define ATTRIBUTE_MAX  255
+/* Only the first words get a hint, because the search for a similar name is slow. */
+#define HINTS_MAX 1024
 
 struct object {
 	char *name;
@@ -231,7 +233,7 @@ bool selection_complete(struct selection *selection, FILE *err)
 	for (int w = 0; w < selection->count; w++)
 		if (!bitset_has(&some, (uint32_t)w)) {
 			output_line(err, "Error: %s not a valid attribute%s", selection->words[w],
-				attribute_hint(selection->words[w], hint));
+				w < HINTS_MAX ? attribute_hint(selection->words[w], hint) : "");
 			complete = false;
 		}
 	return complete;

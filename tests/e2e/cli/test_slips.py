@@ -1,5 +1,6 @@
 """Slips in commands and their input: each is refused, or gets a warning. The unit tests have the rules."""
 
+import os
 import subprocess
 
 import pytest
@@ -35,9 +36,9 @@ def warnings(member, line):
     return answer.err
 
 
-def with_input(member, data, *words):
-    return subprocess.run([member.command, "-s", member.socket, *words], input=data, capture_output=True,
-                          timeout=EVENTUALLY, check=False)
+def with_input(member, data, *argv):
+    return subprocess.run(argv, executable=member.command, env=dict(os.environ, CONFLUENT_HOST=member.socket),
+                          input=data, capture_output=True, timeout=EVENTUALLY, check=False)
 
 
 def test_a_lock_holds_against_a_group(member):
@@ -71,14 +72,17 @@ def test_quotes_join_no_lines_of_a_file(member, tmp_path):
 @pytest.mark.parametrize("encoding, end", [("utf-16", "\r\n"), ("utf-32", "\n"), ("utf-8-sig", "\r")])
 def test_standard_input_is_read_like_a_file(member, tmp_path, encoding, end):
     password, folder = "gr\xfcn \u010a", str(tmp_path / "dump")
-    assert with_input(member, (2 * (password + end)).encode(encoding), "nodeattrib", "n1", "-p", "bmcpass").returncode == 0
-    assert collective(member, "secret", "get", "n1", "bmcpass").out == password + "\n"
-    assert with_input(member, (password + end).encode(encoding), "dump", folder, "-p", "-").returncode == 0
+    name = "secret.hardwaremanagementpassword"
+    line, twice = ((count * (password + end)).encode(encoding) for count in (1, 2))
+    assert with_input(member, twice, "nodeattrib", "n1", "-p", name).returncode == 0
+    assert collective(member, "secret", "get", "n1", name).out == password + "\n"
+    assert with_input(member, line, "collective", "dump", folder, "-p", "-").returncode == 0
     collective(member, "restore", folder, "--merge", "-p", "-", stdin=password)
 
 
 def test_standard_input_with_a_nul_is_refused(member, tmp_path):
-    done = with_input(member, "password\n".encode("utf-16-le"), "dump", str(tmp_path / "dump"), "-p", "-")
+    unmarked = "password\n".encode("utf-16-le")
+    done = with_input(member, unmarked, "collective", "dump", str(tmp_path / "dump"), "-p", "-")
     assert done.returncode == 1 and b"standard input: line 1: contains a NUL byte" in done.stderr
     assert not (tmp_path / "dump").exists()
 
