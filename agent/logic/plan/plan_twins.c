@@ -108,7 +108,7 @@ static void twins_on_reference(const struct db_reference *reference, void *arg)
 	}
 	bitset_remove(&plan->subjects, twin);
 	plan_names_addf(&plan->notes,
-		"%s of %s is %s, which %s has too: confluent can't tell these nodes apart",
+		"%s of %s is %s, which %s has too: confluent can't distinguish these nodes",
 		reference->attribute, db_node_name(s->db, s->node),
 		text_printable(reference->text, strlen(reference->text), shown),
 		db_node_name(s->db, twin));

@@ -179,6 +179,7 @@ def test_no_node_is_armed_or_unlocked_or_gets_a_former_key(site):
 
     site.agents[0].request("update", "/nodes/n2/deployment/lock", {"lock": "locked"})
     assert "would unlock" in undo(site, rc=PARTIAL).err and site.stored("n2", "deployment.lock") == "locked"
+    site.agents[0].request("update", "/nodes/n2/deployment/lock", {"lock": "unlocked"})
 
     site.run("nodegroupattrib rack1 deployment.apiarmed=continuous")
     site.run("nodeattrib n3 groups=compute")

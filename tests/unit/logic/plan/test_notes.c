@@ -165,7 +165,7 @@ START_TEST(a_search_visits_only_what_has_changed_or_matches)
 }
 END_TEST
 
-#define APART " has too: confluent can't tell these nodes apart\n"
+#define APART " has too: confluent can't distinguish these nodes\n"
 
 /* n5 has the MAC address 0a:01 and the UUID u, and the group g2 has the MAC address 0a:01. */
 static const struct {
