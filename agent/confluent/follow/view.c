@@ -29,12 +29,19 @@ struct view_node {
 	int64_t ticket; /* that covers it; 0: none does */
 };
 
+struct view_group {
+	char *name; /* NULL: nothing */
+	uint64_t sum;
+};
+
 struct view {
 	void (*send)(json *message, void *arg);
 	void *arg;
 	struct hash_key key;
 	struct view_node *nodes;
 	size_t n_nodes;
+	struct view_group *groups; /* likewise by number */
+	size_t n_groups;
 	struct bitset pending;	    /* nodes that are not sent */
 	struct bitset urgent, pass; /* parts of them */
 	struct bitset failed;
@@ -271,21 +278,66 @@ static void view_send_area(struct view *v, enum mirror_area area, const json *en
 	buf_wipe(&b);
 }
 
-static void view_send_groups(struct view *v, const struct db *db)
+/* True: the number stands for another group or noderange than before, and that was sent. */
+static bool view_send_group(struct view *v, const struct db *db, uint32_t number)
 {
-	CLEANUP(json_freep) json *entries = json_new_object();
+	const char *name = db_group_exists(db, number) ? db_group_name(db, number) : NULL;
+	const char *noderange = name ? db_group_noderange(db, number) : "";
+	uint64_t sum = hash_bytes(&v->key, noderange, strlen(noderange));
+	CLEANUP(buf_done) struct buf text = BUF_INIT(ENTRY_MAX);
+	CLEANUP(json_freep) json *entry = json_new_object();
+	struct view_group *group;
+	uint32_t other;
+
+	for (; v->n_groups <= number; v->n_groups++) {
+		v->groups = xgrow(v->groups, v->n_groups, sizeof(*v->groups));
+		v->groups[v->n_groups] = (struct view_group){0};
+	}
+	group = &v->groups[number];
+	if (name ? text_eq(group->name, name) && group->sum == sum : !group->name)
+		return false;
+	if (group->name && !db_group_find(db, group->name, &other))
+		view_put(v, "put", MIRROR_GROUPS, group->name, NULL);
+	free(group->name);
+	*group = (struct view_group){.name = xstrdup_null(name), .sum = sum};
+	if (*noderange)
+		json_set_str(json_set(entry, "noderange", json_new_object()), "value", noderange);
+	if (name && json_print(entry, &text) == 0)
+		view_put(v, "put", MIRROR_GROUPS, name, text.data);
+	return true;
+}
+
+static void view_forget_groups(struct view *v)
+{
+	for (size_t i = 0; i < v->n_groups; i++)
+		free(v->groups[i].name);
+	free(TAKE(v->groups));
+	v->n_groups = 0;
+}
+
+static void view_list_groups(struct view *v, const struct db *db)
+{
 	CLEANUP(freep) uint32_t *groups = NULL;
 	size_t n = db_groups_sorted(db, &groups);
 
-	for (size_t i = 0; i < n; i++) {
-		json *group = json_set(entries, db_group_name(db, groups[i]), json_new_object());
-		const char *noderange = db_group_noderange(db, groups[i]);
+	view_forget_groups(v);
+	view_put(v, "begin", MIRROR_GROUPS, NULL, NULL);
+	for (size_t i = 0; i < n; i++)
+		view_send_group(v, db, groups[i]);
+	view_put(v, "end", MIRROR_GROUPS, NULL, NULL);
+}
 
-		if (*noderange)
-			json_set_str(json_set(group, "noderange", json_new_object()), "value",
-				noderange);
-	}
-	view_send_area(v, MIRROR_GROUPS, entries);
+/* True: some group has changed. */
+static bool view_send_changed_groups(struct view *v, const struct db *db)
+{
+	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
+	bool changed = false;
+	uint32_t number;
+
+	db_touched_groups(db, &touched);
+	bitset_foreach (number, &touched)
+		changed |= view_send_group(v, db, number);
+	return changed;
 }
 
 /* Confluent would create an account without a role as an Administrator. */
@@ -348,8 +400,7 @@ void view_update(struct view *v, const struct view_source *source)
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
 	bool anew = db_touched(source->db, DB_READER_SUPPLY, &touched) || !v->begun ||
 		    v->alone != (source->alone != NULL) || v->dropped != source->dropped;
-	bool newer = v->updated != db_revision(source->db) || !bitset_empty(&touched);
-	uint64_t groups = v->sums[MIRROR_GROUPS];
+	bool groups;
 
 	v->updated = db_revision(source->db);
 	view_update_substitutes(v, source, &touched);
@@ -365,12 +416,13 @@ void view_update(struct view *v, const struct view_source *source)
 		bitset_unite(&v->pending, anew ? db_nodes(source->db) : &touched);
 	bitset_intersect(&v->urgent, &v->pending);
 	view_send_area(v, MIRROR_MEMBERS, source->members);
-	if (anew || newer)
-		view_send_groups(v, source->db);
+	if (anew)
+		view_list_groups(v, source->db);
+	groups = view_send_changed_groups(v, source->db);
 	if (anew || v->accounts != accounts_version(source->accounts))
 		view_send_accounts(v, source);
 	/* the bridge deletes a group after the next `complete`, so the nodes that have left it must come before that */
-	if (anew || groups != v->sums[MIRROR_GROUPS])
+	if (anew || groups)
 		v->passing = 0;
 }
 
@@ -522,6 +574,7 @@ void view_free(struct view *v)
 	if (!v)
 		return;
 	view_forget_nodes(v);
+	view_forget_groups(v);
 	bitset_done(&v->substitutes);
 	json_free(v->needs);
 	free(v);

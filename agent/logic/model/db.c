@@ -381,9 +381,10 @@ static void db_node_set_groups(struct db *db, struct db_node *node, const char *
 static void db_group_set_noderange(struct db *db, struct db_group *group, const char *noderange)
 {
 	struct db_object *object = &group->object;
+	bool existed = object->exists;
 
 	if (!group->everything) {
-		if (object->exists)
+		if (existed)
 			bitset_remove(&db->leaving, object->number);
 		if (noderange && !object->exists && db_number_assign(db, &db->groups, object))
 			db->groups_epoch++;
@@ -396,6 +397,8 @@ static void db_group_set_noderange(struct db *db, struct db_group *group, const 
 		if (object->exists && group->leaving)
 			bitset_add(&db->leaving, object->number);
 	}
+	if (existed || object->exists)
+		bitset_add(&db->managed->groups, object->number);
 	db->group_changes++;
 	db_managed_group_changed(db, group, NULL);
 }

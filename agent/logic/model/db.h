@@ -106,6 +106,7 @@ size_t db_node_groups(const struct db *db, uint32_t node, const uint32_t **ret);
 /* ---- groups ---- */
 
 bool db_group_find(const struct db *db, const char *name, uint32_t *ret);
+bool db_group_exists(const struct db *db, uint32_t group);
 const char *db_group_name(const struct db *db, uint32_t group);
 size_t db_groups_sorted(const struct db *db, uint32_t **ret); /* natural order; *ret is new */
 const struct bitset *db_group_members(const struct db *db, uint32_t group); /* nodes that list it */
@@ -200,5 +201,8 @@ enum db_reader { DB_READER_SUPPLY, DB_READER_SERVERS, DB_READERS };
 bool db_touched(const struct db *db, enum db_reader reader, struct bitset *ret);
 /* Adds to *set those of them whose own manager, API key or deployment.* has changed since the last call. */
 void db_touched_urgently(const struct db *db, struct bitset *set);
+/* Adds to *set the numbers of the groups that were created or deleted, or whose `noderange` key has changed, since the last
+ * call. There is one such set, so only one module may ask. */
+void db_touched_groups(const struct db *db, struct bitset *set);
 
 #endif

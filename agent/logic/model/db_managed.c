@@ -261,6 +261,12 @@ void db_touched_urgently(const struct db *db, struct bitset *set)
 	bitset_reset(&db->managed->urgent);
 }
 
+void db_touched_groups(const struct db *db, struct bitset *set)
+{
+	bitset_unite(set, &db->managed->groups);
+	bitset_reset(&db->managed->groups);
+}
+
 void db_managed_free(struct db_managed *managed)
 {
 	struct table_link *link;
@@ -278,6 +284,7 @@ void db_managed_free(struct db_managed *managed)
 	for (int i = 0; i < DB_READERS; i++)
 		bitset_done(&managed->unread[i]);
 	bitset_done(&managed->urgent);
+	bitset_done(&managed->groups);
 	bitset_done(&managed->found);
 	free(managed->indexes);
 	free(managed);

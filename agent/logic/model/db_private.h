@@ -118,6 +118,7 @@ struct db_managed {
 	struct bitset unread[DB_READERS]; /* touched before that */
 	bool touched_asked[DB_READERS];
 	struct bitset urgent; /* for db_touched_urgently() */
+	struct bitset groups; /* for db_touched_groups() */
 	struct bitset found;  /* what db_managed_by() returned */
 	uint32_t *indexes;    /* of each node that has a manager, in the nodes of that manager */
 	uint32_t n_indexes;

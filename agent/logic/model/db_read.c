@@ -253,6 +253,11 @@ size_t db_groups_sorted(const struct db *db, uint32_t **ret)
 	return n;
 }
 
+bool db_group_exists(const struct db *db, uint32_t group)
+{
+	return group < db->groups.end && db->groups.at[group];
+}
+
 const struct bitset *db_group_members(const struct db *db, uint32_t group)
 {
 	return &db_group_at(db, group)->members;

@@ -224,6 +224,23 @@ START_TEST(the_nodes_leave_a_group_before_the_next_complete)
 }
 END_TEST
 
+START_TEST(only_changed_groups_are_sent)
+{
+	write_key("groups/kept/noderange", "");
+	write_key("groups/old/noderange", "");
+	send_all();
+	/* The new group gets the number of the old one. */
+	write_key("groups/old/noderange", NULL);
+	write_key("groups/new/noderange", "n1");
+	ck_assert(turn());
+	ck_assert_uint_eq(json_count(sent), 3);
+	ck_assert_ptr_nonnull(find("put", "old"));
+	ck_assert_ptr_null(message_text(find("put", "old"), "entry"));
+	ck_assert_str_eq(
+		message_text(find("put", "new"), "entry"), "{\"noderange\":{\"value\":\"n1\"}}");
+}
+END_TEST
+
 START_TEST(a_request_waits_only_for_its_node)
 {
 	int64_t listed = db_revision(db), ticket;
@@ -294,6 +311,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_ticket_follows_the_changes_that_it_needs);
 	tcase_add_test(tcase, a_ticket_waits_for_the_end_of_a_listing);
 	tcase_add_test(tcase, the_nodes_leave_a_group_before_the_next_complete);
+	tcase_add_test(tcase, only_changed_groups_are_sent);
 	tcase_add_test(tcase, a_request_waits_only_for_its_node);
 	tcase_add_test(tcase, a_secret_follows_when_it_can_be_opened);
 	tcase_add_test(tcase, the_keys_of_a_pass_precede_the_groups_of_the_own_node);
