@@ -244,7 +244,7 @@ static int assign_line(struct assignments *a, char *line, struct err *err)
 
 	while (*s.at && *s.at != '#') {
 		struct err why;
-		char *word;
+		char *word = NULL;
 		int rc = assign_check_count(a->n + 1, err);
 
 		if (rc == 0)
