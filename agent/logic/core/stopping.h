@@ -65,10 +65,9 @@ struct stopping_member {
 	const char *error;	/* why it can't drive hardware; NULL: it can */
 	const char *unreached;	/* servers whose etcd it does not reach, with commas; may be NULL */
 	const char *no_restart; /* a sentence on why it would not start again; NULL: it would */
-	const char *
-		no_service; /* a sentence on why it can't take over the unserved nodes; may be NULL */
-	size_t gives, gets; /* nodes that would move because their manager is gone */
-	usec_t held;	    /* how long a hold-down would keep its nodes from moving */
+	const char *no_service; /* a sentence on why it serves no unserved node; may be NULL */
+	size_t gives, gets;	/* nodes that would move because their manager is gone */
+	usec_t held;		/* how long a hold-down would keep its nodes from moving */
 };
 
 struct stopping_nodes {

@@ -85,6 +85,14 @@ bool deployment_awaits_key(const struct db *db, uint32_t node)
 	return *armed && !text_eq(armed, "continuous");
 }
 
+bool deployment_allows_pxe(const struct db *db, uint32_t node)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(ATTRIBUTE_VALUE_MAX);
+	const char *insecure = evaluated(db, node, "deployment.useinsecureprotocols", &b);
+
+	return *insecure && !text_eq(insecure, "never");
+}
+
 bool deployment_is_offered(const struct db *db, uint32_t node, struct candidates *candidates,
 	const struct bitset *members)
 {

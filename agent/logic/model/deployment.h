@@ -53,6 +53,8 @@ char *deployment_profile(const struct db *db, uint32_t node);
 bool deployment_is_unfinished(const struct db *db, uint32_t node);
 /* True: the node is armed, and a key will disarm it. */
 bool deployment_awaits_key(const struct db *db, uint32_t node);
+/* True: the node may boot by PXE, which needs TFTP. */
+bool deployment_allows_pxe(const struct db *db, uint32_t node);
 /* True: the confluent of one of these members would offer the node a boot. They have the indexes of `candidates`. */
 bool deployment_is_offered(const struct db *db, uint32_t node, struct candidates *candidates,
 	const struct bitset *members);

@@ -8,6 +8,7 @@
 #include "findings/findings.h"
 #include "model/candidates.h"
 #include "model/db.h"
+#include "model/deployment.h"
 
 #define SLICE_NODES 500
 #define GROUPS_MAX  64
@@ -183,8 +184,7 @@ static void visit_profile(struct visit *v, const char *profile, bool pxe, const 
 static void visit_node(struct visit *v)
 {
 	struct pending *p = v->p;
-	const char *insecure = visit_attribute(v, "deployment.useinsecureprotocols");
-	bool pxe = *insecure && !text_eq(insecure, "never");
+	bool pxe = deployment_allows_pxe(v->db, v->node);
 	CLEANUP(freep) char *profile = NULL;
 	CLEANUP(bitset_done) struct bitset active = BITSET_INIT;
 	size_t addresses = p->n_addresses;

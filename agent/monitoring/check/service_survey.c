@@ -16,6 +16,7 @@
 #include "member/member.h"
 #include "model/candidates.h"
 #include "model/db.h"
+#include "model/deployment.h"
 #include "record/orders.h"
 #include "status/gather.h"
 
@@ -219,18 +220,6 @@ static bool have_common_member(const struct bitset *a, const struct bitset *b)
 	return false;
 }
 
-static enum service node_needs(const struct db *db, uint32_t node)
-{
-	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	struct db_value value;
-
-	if (!db_node_value(db, node, "deployment.useinsecureprotocols", &value) ||
-		db_node_text(db, node, &value, &text, NULL) < 0 || !text.len ||
-		text_eq(buf_cstr(&text), "never"))
-		return BOOT_BY_WEB;
-	return BOOT_BY_PXE;
-}
-
 static void survey_visit(struct service_survey *s, uint32_t node)
 {
 	const struct bitset *candidates;
@@ -245,8 +234,8 @@ static void survey_visit(struct service_survey *s, uint32_t node)
 	if (!candidates || !have_common_member(&s->stopping, candidates))
 		return;
 	bitset_unite(&s->concerned, candidates);
-	s->nodes[s->n_nodes++] = (struct served_node){
-		xstrdup(db_node_name(s->db, node)), candidates, node_needs(s->db, node)};
+	s->nodes[s->n_nodes++] = (struct served_node){xstrdup(db_node_name(s->db, node)),
+		candidates, deployment_allows_pxe(s->db, node) ? BOOT_BY_PXE : BOOT_BY_WEB};
 }
 
 static void survey_forget_nodes(struct service_survey *s)

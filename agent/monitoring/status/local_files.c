@@ -48,8 +48,7 @@ struct poll {
 	char *folders[DISKS];	   /* NULL: not used */
 	char *pem_paths[PEMS];
 	char *roles_path;
-	const char
-		*unused_hooks; /* a folder that is easily mistaken for the right one; NULL: none */
+	const char *unused_hooks; /* a folder that is mistaken for hooks.d; NULL: none */
 	struct hooks_failure
 		*failures; /* afterwards: those whose programs have not changed have no event */
 	size_t n_failures;
