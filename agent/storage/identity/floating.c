@@ -15,10 +15,12 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "base/textfile.h"
+#include "base/unit.h"
 
 #define FILE_MAX  ((size_t)1 << 20)
 #define FILES_MAX 64 /* this also ends a loop of includes */
 #define PID_FILE  "/run/keepalived.pid"
+#define UNIT	  "keepalived.service"
 #define BLANKS	  " \t\""
 
 struct parser {
@@ -151,7 +153,9 @@ void floating_read_active(struct floating *ret)
 {
 	ret->n = 0;
 	ret->for_nodes = false;
-	if (file_exists(PID_FILE) ||
-		file_exists("/etc/systemd/system/multi-user.target.wants/keepalived.service"))
+	/* Most servers have none, and looking for the unit takes longer. */
+	if (!file_exists(FLOATING_CONF))
+		return;
+	if (file_exists(PID_FILE) || (unit_is_enabled("", UNIT) && !unit_is_masked("", UNIT)))
 		floating_read(ret, FLOATING_CONF);
 }
