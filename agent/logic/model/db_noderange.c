@@ -52,6 +52,11 @@ static const uint32_t *db_noderange_ranks_of(const void *arg)
 	return db_ranks(arg);
 }
 
+static uint64_t db_noderange_numbered(const void *arg, uint32_t node)
+{
+	return db_node_at(arg, node)->object.numbered;
+}
+
 /* ---- filters ---- */
 
 static bool db_noderange_is_pattern(const char *name)
@@ -184,7 +189,9 @@ struct noderange_source db_noderange_source(const struct db *db)
 		.ranks = db_noderange_ranks_of,
 		.may_filter = db_noderange_may_filter,
 		.some_value = db_noderange_some_value,
-		.epoch = db->key.k0 + db->nodes.gone,
+		.epoch = db->key.k0,
+		.removals = db->nodes.gone,
+		.numbered = db_noderange_numbered,
 		.arg = db};
 }
 

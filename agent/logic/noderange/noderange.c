@@ -350,6 +350,7 @@ static int noderange_eval_part(struct noderange_eval *eval, const struct noderan
 		return page_list(eval, &run.paging, &set, ret);
 	if (run.paging.used) {
 		noderange_charge(eval, NODERANGE_WORK_OF_A_NAME * bitset_count(&set));
+		noderange_progress_drop_stale(eval->source, &set);
 		page_nodes(eval->source, &run.paging, &set);
 	}
 	bitset_unite(ret, &set);
@@ -541,7 +542,7 @@ static int eval_text(struct text_frame *f, const char *text, struct bitset *ret,
 	if (r < 0)
 		return r;
 	if (progress) {
-		in.text = noderange_progress_begin(progress, text, source ? source->epoch : 0);
+		in.text = noderange_progress_begin(progress, text, source);
 		(void)noderange_frame_resume(progress, f, sizeof(*f), text_frame_done);
 		if (text_frame_is_large(f) && !noderange_progress_reserve(progress))
 			return -EAGAIN;
@@ -571,8 +572,10 @@ int noderange_evaluate(const struct noderange_source *source, const char *text, 
 	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
 	int r = eval_text(&f, text, &set, err);
 
-	if (r == 0)
+	if (r == 0) {
+		noderange_progress_drop_stale(source, &set);
 		bitset_copy(ret, &set);
+	}
 	return noderange_frame_leave(source->progress, r, &f, sizeof(f), text_frame_done);
 }
 

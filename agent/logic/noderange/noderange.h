@@ -51,10 +51,13 @@ struct noderange_source {
 	/* Limits for one text: expanded names, and work in the unit of *spent. 0: the default. */
 	size_t names_max;
 	uint64_t work_max;
-	/* For evaluation in pieces (noderange_progress.h); NULL: all at once. epoch must change whenever node numbers may
-	 * have been reassigned. */
+	/* For evaluation in pieces (noderange_progress.h); NULL: all at once. */
 	struct noderange_progress *progress;
-	uint64_t epoch;
+	uint64_t epoch; /* changes when all nodes may have got other numbers */
+	uint64_t
+		removals; /* counts the nodes that were removed; their numbers may be given to new ones */
+	/* What `removals` was when the node got its number. Not needed while `removals` stays the same. */
+	uint64_t (*numbered)(const void *arg, uint32_t node);
 	const void *arg;
 };
 

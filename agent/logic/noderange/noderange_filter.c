@@ -239,6 +239,8 @@ static int filter_select(struct noderange_eval *eval, struct filter *filter, con
 		return noderange_too_many(eval, filter->in, filter->at, err);
 	bitset_copy(&nodes, within);
 	bitset_subtract(&nodes, &tested->all);
+	/* An earlier piece may have selected nodes that have been removed since. */
+	bitset_intersect(&nodes, source->all);
 	if (!tested->valid || !bitset_empty(&nodes))
 		rc = filter_test_nodes(eval, filter, tested, &nodes, err);
 	if (rc == 0) {

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "noderange/noderange.h"
 #include "noderange/noderange_list.h"
 
 #define SPENT_MAX ((uint64_t)1 << 33)
@@ -23,7 +24,8 @@ struct noderange_progress {
 	struct noderange_list filters;
 	struct noderange_tested *at; /* by number of the filter */
 	size_t n;
-	uint64_t epoch, spent;
+	uint64_t epoch, removals; /* of the source, in the first piece */
+	uint64_t spent;
 };
 
 static const struct noderange_progress *reserved_by;
@@ -109,15 +111,32 @@ void noderange_progress_free(struct noderange_progress *progress)
 	free(progress);
 }
 
-const char *noderange_progress_begin(
-	struct noderange_progress *progress, const char *text, uint64_t epoch)
+const char *noderange_progress_begin(struct noderange_progress *progress, const char *text,
+	const struct noderange_source *source)
 {
+	uint64_t epoch = source ? source->epoch : 0;
+
 	if (!progress->text || progress->epoch != epoch || !text_eq(progress->text, text)) {
 		progress_forget(progress);
 		progress->text = xstrdup(text);
 		progress->epoch = epoch;
+		progress->removals = source ? source->removals : 0;
 	}
 	return progress->text;
+}
+
+void noderange_progress_drop_stale(const struct noderange_source *source, struct bitset *set)
+{
+	const struct noderange_progress *progress = source->progress;
+	uint32_t node;
+
+	if (!progress || progress->removals == source->removals)
+		return;
+	bitset_intersect(set, source->all);
+	bitset_foreach (node, set) {
+		if (source->numbered(source->arg, node) > progress->removals)
+			bitset_remove(set, node);
+	}
 }
 
 struct noderange_tested *noderange_progress_of(

@@ -3,7 +3,8 @@
  *
  * With one, an evaluation returns -EAGAIN after some 5 ms of work. The caller lets other work run and calls it again with
  * the same text, or frees the progress. Names and nodes that were tested are not tested again, even if they have changed
- * since. The evaluation starts over if the epoch of the source has changed. Its filters may take some 10 s of work.
+ * since. A node that is removed meanwhile is not in the result, nor is a new node that has got its number. The evaluation
+ * starts over only if the epoch of the source has changed. Its filters may take some 10 s of work.
  *
  * The evaluator is recursive. While -EAGAIN travels up, each function moves its variables into a frame on the stack of
  * the progress; in the next piece each takes its frame back on the way down.
@@ -21,6 +22,7 @@
 	((uint64_t)1 << 22) /* work of one call, as in struct noderange_source.work_max */
 
 struct noderange_progress;
+struct noderange_source;
 
 struct noderange_tested {
 	bool valid;		   /* its regular expression has been compiled without an error */
@@ -31,9 +33,11 @@ struct noderange_progress *noderange_progress_new(void);
 void noderange_progress_free(struct noderange_progress *progress); /* NULL is fine */
 DEFINE_CLEANUP(struct noderange_progress *, noderange_progress_free)
 
-/* Begins a piece. Returns a copy of the text, into which frames may point. */
-const char *noderange_progress_begin(
-	struct noderange_progress *progress, const char *text, uint64_t epoch);
+/* Begins a piece. Returns a copy of the text, into which frames may point. source may be NULL. */
+const char *noderange_progress_begin(struct noderange_progress *progress, const char *text,
+	const struct noderange_source *source);
+/* Removes the numbers that may stand for another node than in an earlier piece, or for none. */
+void noderange_progress_drop_stale(const struct noderange_source *source, struct bitset *set);
 /* Only one evaluation of the process at a time may keep a long list of names, which limits the memory of many requests.
  * Returns false while another one does. */
 bool noderange_progress_reserve(const struct noderange_progress *progress);

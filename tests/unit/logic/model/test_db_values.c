@@ -309,8 +309,7 @@ START_TEST(a_filter_on_costly_expressions_is_evaluated_in_slices)
 		source.progress = progress;
 		rc = noderange_evaluate(&source, "info.note!=x,-n1-n9", &set, NULL);
 		ck_assert(rc == 0 || rc == -EAGAIN);
-		/* a new node gets the number of a node that was tested already, and must be tested
-		 * itself */
+		/* a new node gets the number of a node that was selected already */
 		if (++pieces == 3) {
 			test_drop(db, "nodes/n0/groups");
 			test_put(db, "nodes/x0/groups", "");
@@ -319,6 +318,62 @@ START_TEST(a_filter_on_costly_expressions_is_evaluated_in_slices)
 	} while (rc == -EAGAIN);
 	ck_assert_uint_gt(pieces, 4);
 	ck_assert_uint_eq(bitset_count(&set), 1990);
+}
+END_TEST
+
+static const struct {
+	const char *noderange;
+	size_t nodes; /* in the result; 0: all but the removed ones */
+} disturbed[] = {
+	{"info.note!=x"},
+	{"everything@info.note!=x@~n"},
+	{"everything,-(info.note=x)"},
+	{"info.note!=x>5", 5},
+};
+
+/* Returns the number of pieces. replaces: after each, a node is removed, and after every other one a new node gets its number. */
+static unsigned evaluate_in_pieces(
+	struct db *db, const char *noderange, bool replaces, struct bitset *ret)
+{
+	CLEANUP(noderange_progress_freep)
+	struct noderange_progress *progress = noderange_progress_new();
+
+	for (unsigned pieces = 1;; pieces++) {
+		struct noderange_source source = db_noderange_source(db);
+		/* some were tested already, and some were not */
+		unsigned node = pieces % 4 < 2 ? pieces : 2000 - pieces;
+		CLEANUP(freep) char *old = xasprintf("nodes/n%u/groups", node);
+		CLEANUP(freep) char *new = xasprintf("nodes/new%u/groups", node);
+		int rc;
+
+		source.progress = progress;
+		rc = noderange_evaluate(&source, noderange, ret, NULL);
+		if (rc == 0)
+			return pieces;
+		ck_assert_int_eq(rc, -EAGAIN);
+		ck_assert_uint_lt(pieces, 100);
+		if (replaces)
+			test_drop(db, old);
+		if (replaces && pieces % 2)
+			test_put(db, new, "");
+	}
+}
+
+START_TEST(removals_do_not_prolong_an_evaluation)
+{
+	CLEANUP(db_freep) struct db *db = costly(2000, 20);
+	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
+	unsigned idle = evaluate_in_pieces(db, disturbed[_i].noderange, false, &set);
+	unsigned pieces = evaluate_in_pieces(db, disturbed[_i].noderange, true, &set);
+	size_t expected = disturbed[_i].nodes ? disturbed[_i].nodes : 2000 - (pieces - 1);
+	uint32_t node;
+
+	ck_assert_uint_gt(idle, 4);
+	ck_assert_uint_le(pieces, idle + 1);
+	ck_assert_uint_eq(bitset_count(&set), expected);
+	ck_assert(bitset_within(&set, db_nodes(db)));
+	bitset_foreach (node, &set)
+		ck_assert_ptr_null(strstr(db_node_name(db, node), "new"));
 }
 END_TEST
 
@@ -405,6 +460,7 @@ static Suite *values_suite(void)
 	tcase_add_loop_test(tcase, noderanges_filter_by_attributes, 0, ARRAY_SIZE(filters));
 	tcase_add_test(tcase, a_filter_on_costly_expressions_is_refused);
 	tcase_add_test(tcase, a_filter_on_costly_expressions_is_evaluated_in_slices);
+	tcase_add_loop_test(tcase, removals_do_not_prolong_an_evaluation, 0, ARRAY_SIZE(disturbed));
 	tcase_add_test(tcase, noderanges_fold_into_static_groups);
 	tcase_add_test(tcase, the_raw_keys_of_an_object_are_listed);
 	suite_add_tcase(suite, tcase);
