@@ -19,6 +19,7 @@
 #include "model/keys.h"
 #include "plan/plan.h"
 #include "wire/envelope.h"
+#include "write/admission.h"
 #include "tests/fuzz/fuzz.h"
 
 #define LINES_MAX 16
@@ -167,6 +168,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		abort();
 	w = (struct world){.db = db_new(7)};
 	fill();
+	database.admission = admission_new(loop);
 	resources = api_resources_new(loop, &database);
 	for (int i = 0; i < LINES_MAX && at < end; i++) {
 		const char *eol = memchr(at, '\n', (size_t)(end - at));
@@ -176,6 +178,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		at += len + 1;
 	}
 	api_resources_free(resources);
+	admission_free(database.admission);
 	worker_free(database.worker);
 	accounts_free(accounts);
 	loop_free(loop);

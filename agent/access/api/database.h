@@ -11,6 +11,7 @@
 #include "base/usec.h"
 
 struct accounts;
+struct admission;
 struct db;
 struct plan;
 struct worker;
@@ -58,6 +59,7 @@ struct api_database {
 		struct plan *plan, api_written_fn *done, void *done_arg, void *arg);
 	/* done is not called any more. What is already being written is still completed. */
 	void (*forget)(struct api_write *write, void *arg);
+	struct admission *admission;	 /* asked before the plan of a client's change is made */
 	const struct accounts *accounts; /* users and the UUID; valid while read() returns a copy */
 	struct worker *worker;		 /* hashes passwords */
 	void *arg;

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/list.h"
 #include "plan/plan.h"
+#include "write/admission.h"
 
 #define RESOURCE_PARTS_MAX  16
 #define RESOURCE_WANTED_MAX 64
@@ -87,6 +88,7 @@ struct resource_request {
 	struct err refusal; /* the error for each node */
 	/* A change. */
 	struct api_founding *founding; /* NULL: it does not wait for a database to be made */
+	struct admission_ticket ticket;
 	struct plan_pieces *pieces;
 	enum resource_change change;
 	struct api_write *write;

@@ -32,7 +32,9 @@ struct trail {
 	struct noderange_list lists[HISTORY_LISTS];
 	size_t earlier[HISTORY_LISTS]; /* items that the requests before the latest have added */
 	enum history_list objects;     /* that the first request has named */
-	usec_t active;
+	usec_t ended;		       /* when its connection was closed */
+	struct loop_timer
+		*gap; /* frees it between two requests; NULL: it is in use, or has no connection */
 	bool confluent;
 	bool has_verb;
 	bool only_clears;
@@ -44,6 +46,7 @@ void trail_free(struct trail *t)
 		return;
 	for (size_t i = 0; i < HISTORY_LISTS; i++)
 		noderange_list_done(&t->lists[i]);
+	loop_timer_free(t->gap);
 	history_release(t->first);
 	free(t);
 }
@@ -169,14 +172,13 @@ static struct trail *trail_continue(struct api_conn *conn, struct trail *next)
 	struct trail **latest = &conn->server->confluent_trail, *t;
 	usec_t now = loop_now(conn->server->loop);
 
-	if (conn->trail && now - conn->trail->active > COMMAND_GAP)
-		trail_free(TAKE(conn->trail));
-	if (!conn->trail && next->confluent && *latest && now - (*latest)->active <= CALL_GAP &&
+	if (!conn->trail && next->confluent && *latest && now - (*latest)->ended <= CALL_GAP &&
 		trail_is_continued_by(*latest, next))
 		conn->trail = TAKE(*latest);
 	t = conn->trail;
 	if (!t)
 		return conn->trail = next;
+	loop_timer_free(TAKE(t->gap));
 	for (size_t i = 0; i < HISTORY_LISTS; i++) {
 		t->earlier[i] = t->lists[i].n;
 		for (size_t k = 0; k < next->lists[i].n; k++)
@@ -196,10 +198,8 @@ void trail_add(struct api_request *req, struct plan *plan, const struct trail_ch
 	if (audit_is_report(&req->peer, req->message))
 		return;
 	t = trail_new(req, plan, change);
-	if (req->conn) {
+	if (req->conn)
 		t = trail_continue(req->conn, t);
-		t->active = loop_now(req->conn->server->loop);
-	}
 	entry = trail_entry(t);
 	if (change->removes_nodes) {
 		struct history_entry *with = entry;
@@ -232,6 +232,14 @@ static void trail_on_corrected(int rc, const char *why, struct plan *plan UNUSED
 			"history", "a history entry may list nodes that were not changed: %s", why);
 }
 
+/* A trail may have the names of thousands of nodes, and a client may stay connected for ever. */
+static void trail_on_gap(void *arg)
+{
+	struct api_conn *conn = arg;
+
+	trail_free(TAKE(conn->trail));
+}
+
 void trail_written(
 	struct api_request *req, const struct api_database *database, const struct plan *plan)
 {
@@ -240,7 +248,9 @@ void trail_written(
 
 	if (!t)
 		return;
-	t->active = loop_now(req->server->loop);
+	if (!t->gap)
+		t->gap = loop_timer_new(req->server->loop, "trail", trail_on_gap, req->conn);
+	loop_timer_after(t->gap, COMMAND_GAP);
 	plan_outcome(plan, &outcome);
 	if (!outcome.why)
 		return;
@@ -272,5 +282,6 @@ void trail_close(struct api_conn *conn)
 	}
 	trail_free(conn->server->confluent_trail);
 	conn->server->confluent_trail = t;
-	t->active = loop_now(conn->server->loop);
+	loop_timer_free(TAKE(t->gap));
+	t->ended = loop_now(conn->server->loop);
 }

@@ -1,6 +1,7 @@
 /*
  * Changes of nodes and groups. The parameters become a plan, which refuses every mistake before anything is written;
- * the plan is written; the answer shows the new values.
+ * the plan is written; the answer shows the new values. A large change may have to wait before its plan is made
+ * (write/admission.h).
  *
  * If only a part of the plan could be applied, that part is answered as usual, and the answer ends with an error that
  * names what was not applied, and why.
@@ -9,6 +10,7 @@
 #include "api/resource_request.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "api/audit.h"
 #include "base/mem.h"
@@ -22,8 +24,15 @@
  * a node's report, which the bridge does not read. */
 #define LISTED_MAX 100
 
+/* Estimates of memory: a parameter without its texts, and for each node the warning about a cleared attribute and the name of a
+ * written one. */
+#define PARAMETER_BYTES 128
+#define WARNING_BYTES	512
+#define EFFECT_BYTES	160
+
 void resource_write_free(struct resource_request *request)
 {
+	admission_leave(&request->ticket);
 	plan_pieces_free(request->pieces);
 	for (size_t i = 0; i < request->n_changed; i++)
 		free(request->changed[i]);
@@ -269,6 +278,57 @@ static int write_make_plan(const struct resource_request *request, const struct 
 	return plan_new_group_rename(ret, db, pieces, scope, argument, err);
 }
 
+/* ---- admission ---- */
+
+static bool write_admit(size_t nodes, void *arg)
+{
+	struct resource_request *request = arg;
+
+	return admission_ask(request->database->admission, &request->ticket, nodes);
+}
+
+static void write_on_admitted(void *arg)
+{
+	resource_again(arg);
+}
+
+static void write_on_refused(const char *why, void *arg)
+{
+	resource_fail(arg, -EIO, why);
+}
+
+/* argument: as for write_make_plan(). */
+static struct admission_ticket write_ticket(struct resource_request *request, const char *argument,
+	const struct resource_changes *changes)
+{
+	struct admission_ticket ticket = {
+		.request_bytes = 2 * strlen(request->scope) + (argument ? strlen(argument) : 0),
+		.admitted = write_on_admitted,
+		.refused = write_on_refused,
+		.arg = request};
+
+	for (size_t i = 0; i < changes->n; i++) {
+		const struct plan_change *change = &changes->at[i];
+
+		ticket.request_bytes +=
+			PARAMETER_BYTES + strlen(change->name) + strlen(change->value);
+		if (change->how == PLAN_CLEAR && !request->about_group)
+			ticket.node_bytes += WARNING_BYTES;
+	}
+	if (write_has_flag(request, "exact"))
+		ticket.node_bytes += changes->n * EFFECT_BYTES;
+	return ticket;
+}
+
+static void write_wait(struct resource_request *request)
+{
+	struct err err = {""};
+
+	plan_pieces_free(TAKE(request->pieces));
+	if (admission_wait(&request->ticket, &err) < 0)
+		resource_fail(request, -EIO, err.text);
+}
+
 /* ---- writing ---- */
 
 /* True: a parameter is to be cleared. Upstream answers that with a list of warnings, even an empty one. */
@@ -304,6 +364,7 @@ static void write_on_written(int rc, const char *why, struct plan *plan, void *a
 	size_t n = 0;
 
 	request->write = NULL;
+	admission_answering(&request->ticket);
 	loop_doing(request->loop, request->doing);
 	resource_note_written(request, rc);
 	if (plan_is_superseded(plan))
@@ -421,9 +482,18 @@ void resource_change(struct resource_request *request)
 		}
 	}
 	api_hardware_note_change(request->req, request->parameters);
-	if (!request->pieces)
+	if (!request->ticket.arg)
+		request->ticket = write_ticket(request, argument, &changes);
+	if (!request->pieces) {
 		request->pieces = plan_pieces_new();
+		plan_pieces_set_admit(request->pieces, write_admit, request);
+	}
 	rc = write_make_plan(request, db, argument, &changes, &plan, &err);
+	/* A plan that is made in one piece may not have asked. */
+	if (rc == 0 && !write_admit(plan_reach(plan, db), request)) {
+		plan_free(plan);
+		rc = -EBUSY;
+	}
 	if (rc == 0)
 		write_record(request, db, argument, plan);
 	if (rc == 0)
@@ -432,6 +502,8 @@ void resource_change(struct resource_request *request)
 		plan_track(plan);
 	if (rc == -EAGAIN)
 		resource_again(request);
+	else if (rc == -EBUSY)
+		write_wait(request);
 	else if (rc < 0)
 		resource_fail(request, rc, err.text);
 	else

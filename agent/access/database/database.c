@@ -25,6 +25,7 @@
 #include "plan/plan.h"
 #include "plan/plan_effect.h"
 #include "trust/seal.h"
+#include "write/admission.h"
 #include "write/writer.h"
 #include "identity/runtime.h"
 
@@ -413,6 +414,7 @@ struct database *database_new(const struct database_config *config)
 		.alone = database_alone,
 		.write = database_write,
 		.forget = database_forget_write,
+		.admission = admission_new(config->rt->loop),
 		.accounts = d->accounts,
 		.worker = config->rt->worker,
 		.arg = d};
@@ -432,6 +434,7 @@ void database_free(struct database *d)
 	database_on_refuse(d);
 	loop_defer_free(d->refuse);
 	loop_timer_free(d->grace);
+	admission_free(d->api.admission);
 	accounts_free(d->accounts);
 	db_free(d->empty);
 	free(d);
@@ -473,6 +476,7 @@ void database_detach(struct database *d)
 {
 	d->outdated = false;
 	list_del(&d->listener.link);
+	admission_refuse(d->api.admission, "this member was stopped before the change began");
 	/* the writes that end here may still read */
 	writer_free(TAKE(d->writer));
 	accounts_attach(d->accounts, NULL, NULL);
@@ -484,8 +488,16 @@ void database_detach(struct database *d)
 
 void database_changed(struct database *d)
 {
+	struct err why = {""};
+	int64_t record_rev;
+	int rc;
+
 	if (!d || !d->writer)
 		return;
+	/* The writer would refuse them, but only after each has made its plan. */
+	rc = may_write(&record_rev, &why, d);
+	if (rc < 0 && rc != -EAGAIN)
+		admission_refuse(d->api.admission, why.text);
 	writer_moved(d->writer);
 	database_notify(d);
 }
@@ -511,4 +523,5 @@ void database_writes(const struct database *d, struct writer_status *ret)
 	*ret = (struct writer_status){0};
 	if (d->writer)
 		writer_status(d->writer, ret);
+	ret->waiting += admission_waiting(d->api.admission);
 }

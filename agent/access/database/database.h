@@ -57,7 +57,7 @@ struct accounts *database_accounts(const struct database *database);
 /* Starts storing a random UUID of the site unless there is one, or that is under way. `changed` is called when it is there.
  * After a failure, such as no quorum, nothing is: call it again later. */
 void database_ensure_uuid(struct database *database);
-/* Counters of the writer; all are 0 without a member. */
+/* Counters of the writer, where changes that wait for admission count as waiting; all are 0 without a member. */
 void database_writes(const struct database *database, struct writer_status *ret);
 
 #endif

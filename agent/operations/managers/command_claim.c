@@ -17,6 +17,7 @@
 #include "command/command.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "api/audit.h"
 #include "command/env.h"
@@ -30,6 +31,7 @@
 #include "member/registry.h"
 #include "model/db.h"
 #include "plan/plan.h"
+#include "write/admission.h"
 
 static const struct {
 	const char *word;
@@ -43,6 +45,9 @@ static const struct {
 	[PLAN_CLAIM_FAILED] = {"failed", "why"},
 };
 
+/* An estimate of the memory of a row with its texts. */
+#define ROW_BYTES 128
+
 struct claim_row {
 	char *node, *detail;
 	enum plan_claim claim;
@@ -53,6 +58,7 @@ struct claim {
 	const char *noderange; /* in the message */
 	struct plan_pieces
 		*pieces; /* evaluating the noderange may take several turns of the loop */
+	struct admission_ticket ticket;
 	struct claim_row *rows;
 	size_t n, at;
 	size_t counts[ARRAY_SIZE(results)];
@@ -68,6 +74,7 @@ static void claim_done(void *work)
 	}
 	free(claim->rows);
 	plan_pieces_free(claim->pieces);
+	admission_leave(&claim->ticket);
 }
 
 /* ---- the answer ---- */
@@ -122,6 +129,7 @@ static void claim_on_written(struct command *cmd, int rc, const char *why, struc
 	struct claim *claim = cmd->work;
 	struct plan_outcome outcome;
 
+	admission_answering(&claim->ticket);
 	trail_written(cmd->req, database_api(cmd->env->database), plan);
 	plan_outcome(plan, &outcome);
 	plan_each_claim(plan, claim_add_row, claim);
@@ -138,7 +146,15 @@ static void claim_on_written(struct command *cmd, int rc, const char *why, struc
 
 /* ---- the command ---- */
 
-static int claim_make_plan(const struct claim *claim, struct plan **ret, struct err *err)
+static bool claim_admit(size_t nodes, void *arg)
+{
+	struct claim *claim = arg;
+
+	return admission_ask(
+		database_api(claim->cmd->env->database)->admission, &claim->ticket, nodes);
+}
+
+static int claim_make_plan(struct claim *claim, struct plan **ret, struct err *err)
 {
 	const char *names[ROSTER_MAX];
 	const struct db *db = command_db(claim->cmd, err);
@@ -146,22 +162,41 @@ static int claim_make_plan(const struct claim *claim, struct plan **ret, struct 
 
 	if (!db || registry_may_write(m, err) < 0)
 		return -EACCES;
+	if (!claim->pieces) {
+		claim->pieces = plan_pieces_new();
+		plan_pieces_set_admit(claim->pieces, claim_admit, claim);
+	}
 	return plan_new_claim(ret, db, claim->pieces, claim->noderange, member_name(m), names,
 		command_members(claim->cmd, names), err);
 }
 
 static void claim_write(struct command *cmd)
 {
+	struct claim *claim = cmd->work;
 	struct plan *plan = NULL;
 	struct err err = {""};
-	int rc = claim_make_plan(cmd->work, &plan, &err);
+	int rc = claim_make_plan(claim, &plan, &err);
 
 	if (rc == -EAGAIN) {
 		command_later(cmd, claim_write);
+	} else if (rc == -EBUSY) {
+		plan_pieces_free(TAKE(claim->pieces));
+		if (admission_wait(&claim->ticket, &err) < 0)
+			command_fail(cmd, err.text);
 	} else if (!command_refused(cmd, rc, err.text)) {
 		trail_add(cmd->req, plan, &(struct trail_change){.verb = "claimed"});
 		command_write(cmd, plan, claim_on_written);
 	}
+}
+
+static void claim_on_admitted(void *arg)
+{
+	command_later(arg, claim_write);
+}
+
+static void claim_on_refused(const char *why, void *arg)
+{
+	command_fail(arg, why);
 }
 
 void command_claim(struct command *cmd, const json *message)
@@ -174,6 +209,10 @@ void command_claim(struct command *cmd, const json *message)
 	claim = command_work(cmd, sizeof(*claim), claim_done);
 	claim->cmd = cmd;
 	claim->noderange = noderange;
-	claim->pieces = plan_pieces_new();
+	claim->ticket = (struct admission_ticket){.request_bytes = strlen(noderange),
+		.node_bytes = ROW_BYTES,
+		.admitted = claim_on_admitted,
+		.refused = claim_on_refused,
+		.arg = cmd};
 	command_when_writable(cmd, claim_write);
 }

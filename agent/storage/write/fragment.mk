@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/admission.c %D%/admission.h \
 	%D%/change.c %D%/change.h \
 	%D%/numbers.c %D%/numbers.h \
 	%D%/value_encoder.c %D%/value_encoder.h \

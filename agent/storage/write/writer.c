@@ -102,7 +102,6 @@ struct writer {
 #define CATCH_UP     (10 * USEC_PER_SEC)
 /* A bulk plan that comes this long after the last one is no part of a loop. */
 #define BULK_PAUSE (10 * USEC_PER_SEC)
-#define TOO_MANY   "too many changes are pending: try again later"
 
 /* ---- units as compares and operations ---- */
 
@@ -1059,7 +1058,8 @@ static void writer_release_bulk(struct writer *w)
 		list_add_tail(&w->waiting, &job->link);
 	}
 	while (w->n_waiting > WRITER_WAITING_MAX && !list_empty(&w->held))
-		writer_job_refuse(list_entry(w->held.prev, struct writer_job, link), TOO_MANY);
+		writer_job_refuse(
+			list_entry(w->held.prev, struct writer_job, link), WRITER_TOO_MANY);
 }
 
 static void writer_admit(struct writer *w)
@@ -1081,8 +1081,8 @@ static void writer_admit(struct writer *w)
 		if (rc < 0 && rc != -EAGAIN)
 			writer_job_refuse(job, why.text);
 		else if (w->n_waiting > WRITER_WAITING_MAX)
-			writer_job_refuse(
-				list_entry(w->waiting.prev, struct writer_job, link), TOO_MANY);
+			writer_job_refuse(list_entry(w->waiting.prev, struct writer_job, link),
+				WRITER_TOO_MANY);
 		else if (rc == 0 && w->n_jobs < WRITER_PLANS_MAX)
 			writer_job_begin(job);
 		else

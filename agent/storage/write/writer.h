@@ -62,6 +62,7 @@ struct writer_job;
 #define WRITER_SLOTS	   8	/* transactions under way */
 #define WRITER_PLAN_SLOTS                                                                          \
 	3 /* of these, for one plan, so that the others need not wait long at etcd */
+#define WRITER_TOO_MANY "too many changes are pending: try again later"
 /* An installer waits a second for its key, which takes two rounds. */
 #define WRITER_GATHER (100 * USEC_PER_MSEC)
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "accounts/accounts.h"
+#include "write/admission.h"
 
 static struct accounts *accounts; /* there are none */
 
@@ -137,6 +138,7 @@ void fake_start(struct client *c)
 	furnish_nodes(&fake.world, &fake.member);
 	api_start(&options, &handlers);
 	database.accounts = accounts = accounts_new();
+	database.admission = fake.admission = admission_new(api.loop);
 	fake.resources = api_resources_new(api.loop, &database);
 	client_connect(c, api.loop, api.path);
 	client_expect_greeting(c, true);
@@ -148,6 +150,7 @@ void fake_stop(struct client *c)
 	loop_turns(api.loop, 10);
 	api_server_free(TAKE(api.server));
 	api_resources_free(fake.resources);
+	admission_free(fake.admission);
 	accounts_free(accounts);
 	api_stop();
 	member_done(&fake.member);

@@ -17,6 +17,7 @@ struct fake_database {
 	struct world world;
 	struct member member;
 	struct api_resources *resources;
+	struct admission *admission;
 	struct api_age age;
 	const char *unreadable; /* why there is no database to read; NULL: there is one */
 	bool starting;		/* api_database.starting() */

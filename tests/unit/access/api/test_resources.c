@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "tests/unit/access/api/fake_database.h"
+#include "write/admission.h"
 
 START_TEST(collections_are_listed_in_natural_order)
 {
@@ -420,6 +421,56 @@ START_TEST(a_change_is_completed_when_the_client_goes_away)
 }
 END_TEST
 
+/* Each has its nodes counted at another place. */
+static const struct {
+	const char *request, *key, *value;
+} large_changes[] = {
+	{ASK("update", "/noderange/s1-s20/attributes/all", "{\"location.u\":\"1\"}"),
+		"nodes/s20/location.u", "1"},
+	{ASK("create", "/noderange/", "{\"name\":\"t1-t20\",\"location.u\":\"1\"}"),
+		"nodes/t20/location.u", "1"},
+	{ASK("update", "/nodegroups/everything/attributes/all", "{\"location.u\":\"1\"}"),
+		"groups/everything/location.u", "1"},
+	{ASK("update", "/nodegroups/g2/attributes/all", "{\"nodes\":\"s1-s20\"}"),
+		"nodes/s20/groups", "g2"},
+};
+
+static bool is_waiting(void *arg UNUSED)
+{
+	return admission_waiting(fake.admission) == 1;
+}
+
+START_TEST(a_large_change_waits_for_memory_and_a_small_one_does_not)
+{
+	static const struct conversation small = {
+		ASK("update", "/noderange/n1/attributes/changed", "{\"location.u\":\"2\"}"),
+		{"{\"databynode\""}};
+	struct admission_ticket others[2] = {0};
+	struct client large, quick;
+	struct plan *plan;
+
+	fake_start(&large);
+	ck_assert_int_eq(
+		plan_new_node_create(&plan, fake.member.db, NULL, "s1-s20", false, NULL, 0, NULL),
+		0);
+	carry_out(&fake.world, &fake.member, plan);
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		ck_assert(admission_ask(fake.admission, &others[i], 2 * PLAN_OBJECTS_MAX));
+	client_send(&large, large_changes[_i].request);
+	loop_until(api.loop, is_waiting, NULL, "the change waits");
+	client_connect(&quick, api.loop, api.path);
+	client_expect_greeting(&quick, true);
+	fake_talk(&quick, &small, 1);
+	ck_assert(is_waiting(NULL));
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
+		admission_leave(&others[i]);
+	free(client_receive(&large));
+	ck_assert_str_eq(world_value(&fake.world, large_changes[_i].key), large_changes[_i].value);
+	client_close(&quick);
+	fake_stop(&large);
+}
+END_TEST
+
 START_TEST(a_slow_reader_does_not_delay_other_clients)
 {
 	enum { NODES = 3000 };
@@ -476,6 +527,8 @@ static Suite *resources_suite(void)
 	tcase_add_test(tc, the_first_change_waits_until_there_is_a_database);
 	tcase_add_test(tc, without_quorum_nothing_is_written);
 	tcase_add_test(tc, a_change_is_completed_when_the_client_goes_away);
+	tcase_add_loop_test(tc, a_large_change_waits_for_memory_and_a_small_one_does_not, 0,
+		ARRAY_SIZE(large_changes));
 	tcase_add_test(tc, a_slow_reader_does_not_delay_other_clients);
 	suite_add_tcase(suite, tc);
 	return suite;
