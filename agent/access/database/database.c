@@ -251,6 +251,18 @@ static int database_admit(
 	return 0;
 }
 
+static int database_fits(size_t bytes, size_t promised, struct err *why, void *arg)
+{
+	struct database *d = arg;
+
+	return etcd_usage_fits(d->usage, bytes, promised, why);
+}
+
+int database_check_space(struct database *d, size_t bytes, struct err *err)
+{
+	return d->writer ? database_fits(bytes, 0, err, d) : 0;
+}
+
 static const struct db *database_db(void *arg)
 {
 	struct database *d = arg;
@@ -453,6 +465,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 		.run = run,
 		.may_write = may_write,
 		.admit = database_admit,
+		.fits = database_fits,
 		.db = database_db,
 		.node_index = database_node_index,
 		.progress = database_progress,

@@ -145,6 +145,10 @@ int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *er
  * database. */
 bool backup_check(struct backup *backup, const struct db *db);
 
+/* After backup_check(): adds the space in etcd that restoring one node or group needs to *space. Begin with *at = 0. False: there are no
+ * more. */
+bool backup_measure(const struct backup *backup, const struct db *db, size_t *at, size_t *space);
+
 /* Why `only` selects nothing; "": it does, or there is none. */
 const char *backup_refusal(const struct backup *backup);
 size_t backup_problem_count(const struct backup *backup);

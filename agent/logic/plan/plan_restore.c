@@ -203,6 +203,47 @@ static int restore_group(struct restoring *r, struct err *err)
 	return 0;
 }
 
+/* ---- space ---- */
+
+/* A rehearsal would not do: it fails for a node whose groups do not exist yet, and makes only the first unit of an object. */
+static size_t restore_space(const struct db *db, const struct backup_object *object, bool node)
+{
+	size_t each =
+		strlen(node ? KEY_NODES : KEY_GROUPS) + strlen(object->name) + PLAN_KEY_OVERHEAD;
+	struct restoring r = {.db = db, .node = node};
+	size_t space = 0;
+
+	if (object->existing)
+		return 0;
+	r.exists = plan_find_object(db, node, object->name, &r.number);
+	/* A node's groups and number, or a group's noderange. */
+	if (!r.exists)
+		space = node ? 2 * each : each;
+	for (size_t i = 0; i < object->n; i++) {
+		const struct backup_value *value = &object->values[i];
+
+		if (!value->keep && restore_differs(&r, value->name, value->text, value->len,
+					    value->protection))
+			space += each + strlen(value->name) + value->len;
+	}
+	return space;
+}
+
+bool backup_measure(const struct backup *backup, const struct db *db, size_t *at, size_t *space)
+{
+	const struct backup_objects *groups = backup_objects(backup, false);
+	const struct backup_objects *nodes = backup_objects(backup, true);
+
+	if (*at == groups->n + nodes->n)
+		return false;
+	if (*at < groups->n)
+		*space += restore_space(db, &groups->at[*at], false);
+	else
+		*space += restore_space(db, &nodes->at[*at - groups->n], true);
+	++*at;
+	return true;
+}
+
 /* ---- the plan ---- */
 
 static struct backup_object *restore_object(const struct plan *plan, const struct job *job)
@@ -247,6 +288,11 @@ static int plan_restore_work(
 	return WORK_UNIT;
 }
 
+static size_t plan_restore_space(struct plan *plan, const struct db *db, struct job *job)
+{
+	return restore_space(db, restore_object(plan, job), !job->group);
+}
+
 /* Begins another round for the objects that are not complete. False: there are none. */
 static bool plan_restore_continue(struct plan *plan)
 {
@@ -277,8 +323,10 @@ static bool plan_restore_advance(struct plan *plan, const struct db *db UNUSED)
 	return true;
 }
 
-static const struct plan_kind restoring = {
-	.done = "restored", .work = plan_restore_work, .advance = plan_restore_advance};
+static const struct plan_kind restoring = {.done = "restored",
+	.work = plan_restore_work,
+	.advance = plan_restore_advance,
+	.space = plan_restore_space};
 
 static void plan_restore_add_stage(struct plan *plan, uint8_t stage, bool node, bool dynamic)
 {

@@ -98,6 +98,13 @@ static int plan_undo_work(
 	return rc;
 }
 
+static size_t plan_undo_space(struct plan *plan, const struct db *db, struct job *job)
+{
+	if (job->stage == UNDO_RENAMES)
+		return plan_rehearse_space(plan, db, job);
+	return plan->undo->objects[job->number].space;
+}
+
 static bool plan_undo_advance(struct plan *plan, const struct db *db UNUSED)
 {
 	bool again = false;
@@ -117,8 +124,10 @@ static bool plan_undo_advance(struct plan *plan, const struct db *db UNUSED)
 
 struct plan *plan_new_undo(struct undo *undo)
 {
-	static const struct plan_kind kind = {
-		.done = "taken back", .work = plan_undo_work, .advance = plan_undo_advance};
+	static const struct plan_kind kind = {.done = "taken back",
+		.work = plan_undo_work,
+		.advance = plan_undo_advance,
+		.space = plan_undo_space};
 	struct plan *plan = plan_alloc(&kind);
 
 	plan->undo = undo;

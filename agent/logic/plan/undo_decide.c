@@ -627,6 +627,7 @@ enum undo_action undo_decide(
 	char *prefix = xasprintf("%s%s/", object->node ? KEY_NODES : KEY_GROUPS, object->name);
 	struct deciding d = {
 		.undo = undo, .db = db, .object = object, .edits = ret, .prefix = prefix};
+	enum undo_action action;
 
 	d.exists = plan_find_object(db, object->node, object->name, &d.number);
 	object->renames = false;
@@ -634,5 +635,14 @@ enum undo_action undo_decide(
 	free(TAKE(object->groups));
 	free(TAKE(object->profile));
 	plan_names_done(&object->kept);
-	return decide_object(&d);
+	action = decide_object(&d);
+	object->space = 0;
+	for (size_t i = 0; i < ret->n; i++) {
+		const struct undo_edit *edit = &ret->at[i];
+
+		if (edit->to)
+			object->space += strlen(prefix) + strlen(edit->name) + strlen(edit->to) +
+					 PLAN_KEY_OVERHEAD;
+	}
+	return action;
 }

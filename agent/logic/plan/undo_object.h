@@ -39,7 +39,8 @@ struct undo_object {
 	char *profile; /* that is not restored; NULL: none */
 	char *armed;   /* the same for deployment.apiarmed */
 	struct plan_names kept;
-	bool begun; /* it takes several units, and one was applied */
+	size_t space; /* that its edits need in etcd */
+	bool begun;   /* it takes several units, and one was applied */
 };
 
 struct undo {
@@ -77,7 +78,7 @@ enum undo_stage undo_stage(const struct undo_object *object);
 bool undo_is_replaced(const struct undo_object *object);
 bool undo_is_secret(const char *attribute);
 
-/* Sets the object's `renames`, `groups` and `kept`. *ret begins zeroed. A new object's main key and number are its first edits. */
+/* Sets the object's `renames`, `groups`, `kept` and `space`. *ret begins zeroed. A new object's main key and number are its first edits. */
 enum undo_action undo_decide(
 	struct undo *undo, const struct db *db, struct undo_object *object, struct undo_edits *ret);
 void undo_edits_done(struct undo_edits *edits);

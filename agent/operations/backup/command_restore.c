@@ -98,13 +98,14 @@ struct restore {
 	bool overwrites; /* something that exists is changed or deleted */
 	struct restore_summary *summary, *losses, *kept;
 	struct comeback_held deployments;
-	json *copy_nodes;   /* NULL: the copy needs the whole database */
-	char *last_changed; /* the kind and name of the object that was counted last */
-	uint32_t next_node; /* in the search for losses */
-	bool summarized;    /* the summaries have all changes */
-	bool changed;	    /* a node, group or account was written */
-	uint64_t deletes;   /* the most objects that may be deleted */
-	json *changes;	    /* of a preview, not sent yet; NULL: none */
+	json *copy_nodes;	/* NULL: the copy needs the whole database */
+	char *last_changed;	/* the kind and name of the object that was counted last */
+	uint32_t next_node;	/* in the search for losses */
+	size_t measured, space; /* of backup_measure() */
+	bool summarized;	/* the summaries have all changes */
+	bool changed;		/* a node, group or account was written */
+	uint64_t deletes;	/* the most objects that may be deleted */
+	json *changes;		/* of a preview, not sent yet; NULL: none */
 	size_t changes_bytes;
 	json *answer; /* what the checks have found; NULL before them */
 	struct restore_accounts *accounts;
@@ -746,6 +747,11 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 		command_fail(r->cmd, err.text);
 		return;
 	}
+	/* The writer would refuse it, too, but not in a dry run, and only after the client has saved a copy. */
+	if (database_check_space(r->env->database, r->space, &err) < 0) {
+		command_fail(r->cmd, err.text);
+		return;
+	}
 	r->answer = restore_report_findings(r->backup, r->mode, r->accounts);
 	restore_answer_lines(r, "lost_secrets", r->losses);
 	restore_answer_lines(r, "kept", r->kept);
@@ -808,6 +814,8 @@ static bool restore_prepare(struct restore *r, const struct db *db)
 		return true;
 	if (backup_problem_count(r->backup) > 0)
 		return false;
+	if (backup_measure(r->backup, db, &r->measured, &r->space))
+		return true;
 	if (r->overwrites && !r->summarized && bitset_next(db_nodes(db), r->next_node, &node)) {
 		backup_each_loss(r->backup, db, node, restore_on_loss, r);
 		r->next_node = node + 1;

@@ -17,9 +17,24 @@
 #define FUTILE_MAX	 3
 #define NOWHERE		 ((size_t)-1)
 
+static uint64_t care_ordinary_max(const struct etcd_space *space)
+{
+	return space->quota ? space->quota / 5 * 4 : UINT64_MAX;
+}
+
+uint64_t etcd_care_room(const struct etcd_space *space, uint64_t written)
+{
+	return care_ordinary_max(space) - MIN(space->used + written, care_ordinary_max(space));
+}
+
+bool etcd_care_is_small(const struct etcd_space *space, uint64_t bytes)
+{
+	return bytes <= space->quota / 64;
+}
+
 bool etcd_care_is_reserved(const struct etcd_space *space, uint64_t written)
 {
-	return space->quota && space->used + written > space->quota / 5 * 4;
+	return space->used + written > care_ordinary_max(space);
 }
 
 static bool care_is_too_large(uint64_t size, uint64_t quota)
@@ -31,7 +46,7 @@ int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *spa
 {
 	/* A member that lists all keys has to begin again if its revision is compacted meanwhile. */
 	usec_t listing = LEAST_PAUSE + (usec_t)(space->used / (BYTES_PER_SECOND / USEC_PER_SEC));
-	bool reserved = etcd_care_is_reserved(space, 0);
+	bool reserved = etcd_care_is_reserved(space, c->wanted);
 	/* A compaction does not shrink the file, so its size counts only when it has grown. */
 	bool full =
 		reserved || (care_is_too_large(space->size, space->quota) && space->size > c->size);
@@ -50,6 +65,8 @@ int64_t etcd_care_compact(struct etcd_compactor *c, const struct etcd_space *spa
 	/* The leader's pulses alone would cause compactions for ever, and a slow listing would never end. */
 	if (c->futile >= FUTILE_MAX)
 		listing += ETCD_CARE_PAUSE;
+	if (!reserved || c->futile >= FUTILE_MAX)
+		c->wanted = 0;
 	c->compacted = space->compacted;
 	c->least = MIN(c->least, space->used);
 	c->size = MIN(c->size, space->size);

@@ -42,8 +42,14 @@ struct etcd_compactor {
 	usec_t last;	   /* the last compaction, by whomever */
 	unsigned futile;   /* compactions in a row that left it full; 0 after a deletion */
 	uint64_t used;	   /* before the first of them */
+	uint64_t wanted;   /* bytes of a small change that was refused; 0: none */
 };
 
+/* The bytes that ordinary writes may still add. written: as below. */
+uint64_t etcd_care_room(const struct etcd_space *space, uint64_t written);
+/* True: if a change of this size does not fit, the database counts as full, and is compacted. A larger one is not worth the
+ * old values, which an undo needs. */
+bool etcd_care_is_small(const struct etcd_space *space, uint64_t bytes);
 /* True: ordinary writes must be refused, so that a fifth of the quota remains for leases, failovers and deletions. written:
  * bytes that the report does not include yet. */
 bool etcd_care_is_reserved(const struct etcd_space *space, uint64_t written);

@@ -13,6 +13,7 @@
 
 #define PERIOD	    (15 * USEC_PER_SEC)
 #define SOON	    USEC_PER_SEC
+#define MIB	    (1 << 20)
 #define STEP_MIN    ((uint64_t)256 << 10)
 #define TIMEOUT	    (5 * USEC_PER_SEC)
 #define METRICS_MAX ((size_t)1 << 20)
@@ -68,7 +69,9 @@ static void usage_on_answer(const struct http_response *response, void *arg)
 			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_current_revision "),
 		.compacted =
 			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_compact_revision ")};
-	if (etcd_care_is_reserved(&u->space, u->written))
+	/* A report lacks the writes that were still under way. */
+	if (response->rc < 0 || u->asked ||
+		etcd_care_is_reserved(&u->space, u->written + u->compactor.wanted))
 		loop_timer_after(u->timer, SOON);
 	/* Under an alarm there are no pulses, so each new revision is a deletion. */
 	if (*u->etcd->write_error.text)
@@ -110,6 +113,20 @@ const struct etcd_space *etcd_usage_space(const struct etcd_usage *u)
 	return &u->space;
 }
 
+static int usage_refuse_full(const struct etcd_usage *u, struct err *err)
+{
+	return err_set(err, -ENOSPC,
+		"etcd's database takes 80%% of its quota of %" PRIu64
+		" MiB, and the remaining space "
+		"is reserved for failovers: %s. If that is not enough, remove nodes or clear large "
+		"attributes, or raise the quota",
+		u->space.quota / MIB,
+		u->compacts ? "try again in a minute, when it has been compacted"
+			    : "compact it (collective etcdctl compact REVISION, which ends undo up "
+			      "to there, "
+			      "or etcd.compact = true)");
+}
+
 int etcd_usage_admit(struct etcd_usage *u, size_t bytes, struct err *err)
 {
 	bool reserved = etcd_care_is_reserved(&u->space, u->written);
@@ -118,18 +135,31 @@ int etcd_usage_admit(struct etcd_usage *u, size_t bytes, struct err *err)
 		u->written += bytes;
 	if (u->written >= MAX(u->space.quota / 64, STEP_MIN) || (reserved && u->written))
 		loop_timer_after(u->timer, 0);
-	if (!reserved)
+	return reserved ? usage_refuse_full(u, err) : 0;
+}
+
+int etcd_usage_fits(struct etcd_usage *u, size_t bytes, size_t promised, struct err *err)
+{
+	uint64_t room = etcd_care_room(&u->space, u->written);
+
+	if (!bytes || bytes + promised <= room)
 		return 0;
+	/* The next attempt is judged by a new report. */
+	loop_timer_after(u->timer, 0);
+	if (bytes <= room)
+		return err_set(err, -ENOSPC,
+			"the changes that are under way leave too little of etcd's quota for this "
+			"one: try again when they have ended");
+	if (etcd_care_is_small(&u->space, bytes)) {
+		u->compactor.wanted = MAX(u->compactor.wanted, bytes);
+		return usage_refuse_full(u, err);
+	}
 	return err_set(err, -ENOSPC,
-		"etcd's database takes 80%% of its quota of %" PRIu64
-		" MiB, and the remaining space "
-		"is reserved for failovers: %s. If that is not enough, remove nodes or clear large "
-		"attributes, or raise the quota",
-		u->space.quota >> 20,
-		u->compacts ? "try again in a minute, when it has been compacted"
-			    : "compact it (collective etcdctl compact REVISION, which ends undo up "
-			      "to there, "
-			      "or etcd.compact = true)");
+		"the change needs %.1f MiB in etcd, but only %.1f MiB of its quota of %" PRIu64
+		" MiB are free (a fifth is reserved for failovers), so nothing was written: set "
+		"large values on a group instead of its nodes, raise the quota, or discard old "
+		"values (collective etcdctl compact %" PRId64 ", which ends undo up to there)",
+		(double)bytes / MIB, (double)room / MIB, u->space.quota / MIB, u->space.revision);
 }
 
 void etcd_usage_deleting(struct etcd_usage *u)
@@ -144,7 +174,7 @@ struct etcd_usage *etcd_usage_new(struct etcd *etcd, bool compacts)
 	u->etcd = etcd;
 	u->compacts = compacts;
 	u->timer = loop_timer_new(etcd->loop, "etcd usage", usage_poll, u);
-	loop_timer_after(u->timer, SOON);
+	loop_timer_after(u->timer, 0);
 	return u;
 }
 

@@ -2,8 +2,9 @@
  * struct etcd_usage: follows how much of its quota etcd's database takes, and compacts it as care.h decides. Each member does
  * that, because a compaction needs neither a lease nor a leader, and does no harm if it is repeated.
  *
- * Before version 3.6 only /metrics has the quota. It is read every 15 s, every second while writes are refused, and whenever
- * this member has written a 64th of the quota. If the endpoint does not offer it, nothing is compacted or refused.
+ * Before version 3.6 only /metrics has the quota. It is read every 15 s, and whenever this member has written a 64th of the
+ * quota; every second while this member writes, while writes are refused, and while etcd is down. If the endpoint does not
+ * offer it, nothing is compacted or refused.
  */
 #ifndef ETCD_USAGE_H
 #define ETCD_USAGE_H
@@ -24,6 +25,10 @@ void etcd_usage_free(struct etcd_usage *usage);
 const struct etcd_space *etcd_usage_space(const struct etcd_usage *usage);
 /* Counts an ordinary write, or refuses it with -ENOSPC and a remedy. */
 int etcd_usage_admit(struct etcd_usage *usage, size_t bytes, struct err *err) MUST_CHECK;
+/* Call it before the first write of a change of this size. promised: what other changes are still going to write. -ENOSPC, with a
+ * remedy: it would be stopped halfway. */
+int etcd_usage_fits(
+	struct etcd_usage *usage, size_t bytes, size_t promised, struct err *err) MUST_CHECK;
 /* Keys are being deleted, so a compaction of a full database is worth it again. */
 void etcd_usage_deleting(struct etcd_usage *usage);
 

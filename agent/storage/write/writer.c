@@ -1,6 +1,7 @@
 #include "config.h"
 #include "write/writer.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -75,6 +76,7 @@ struct writer_job {
 	char *trouble;	/* the last error from etcd */
 	bool blocked;	/* nothing to do until an event calls for it */
 	bool stopped, bulk;
+	bool fits; /* it is measured, and may write */
 	struct history_entry
 		*removals[WRITER_SLOTS]; /* what each slot has applied; NULL: not needed yet */
 };
@@ -936,6 +938,44 @@ static void writer_job_want_numbers(struct writer_job *job, int64_t record_rev)
 	job->numbers = numbers_reserve(&request, writer_job_on_numbers, job);
 }
 
+/* The space in etcd that the jobs under way are still going to take. */
+static size_t writer_promised(const struct writer *w)
+{
+	const struct writer_job *job;
+	size_t bytes = 0;
+
+	list_foreach (job, &w->jobs, link) {
+		if (job->fits)
+			bytes += plan_space_needed(job->plan);
+	}
+	return bytes;
+}
+
+/* Measures a piece of the plan. After the last one the job fits, or is stopped. */
+static void writer_job_measure(struct writer_job *job)
+{
+	const struct writer_config *config = &job->writer->config;
+	const struct db *db = config->db(config->arg);
+	struct err why = {""};
+	size_t done, all;
+
+	plan_progress(job->plan, &done, &all);
+	/* One node is changed completely or not at all anyway. */
+	if (all <= 1 || !config->fits) {
+		job->fits = true;
+		return;
+	}
+	assert(db);
+	writer_job_set_deadline(job);
+	if (plan_measure(job->plan, db))
+		return;
+	if (config->fits(plan_space_needed(job->plan), writer_promised(job->writer), &why,
+		    config->arg) < 0)
+		writer_job_stop(job, why.text);
+	else
+		job->fits = true;
+}
+
 /* Adds units to the batch if there are any. May end and free the job. */
 static void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 {
@@ -952,6 +992,10 @@ static void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 	}
 	if (rc < 0)
 		writer_job_stop(job, why.text);
+	if (!job->fits && !job->stopped)
+		writer_job_measure(job);
+	if (!job->fits && !job->stopped)
+		return;
 	writer_job_want_numbers(job, record_rev);
 	if (!batch->txn) {
 		batch->txn = etcd_new_batch(w->config.etcd);

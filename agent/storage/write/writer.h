@@ -21,6 +21,8 @@
  * answer. Most of them may not have caused the failure, so the transactions of a plan get smaller with each failure,
  * down to one unit, and larger again with each success: a node that others keep changing does not block the rest.
  *
+ * A plan is measured before its first write, and refused as a whole if etcd has no space for it.
+ *
  * Errors: a plan is stopped if nothing of it was applied for 20 s, if etcd refuses it (no space, no permission), or if
  * this member may not write any more (no quorum, on hold, deleted). Transactions under way then get a few seconds to
  * end. A plan that is submitted while the member may not write is refused at once; one that is submitted while the
@@ -80,6 +82,9 @@ struct writer_config {
 	/* An error refuses the unit and the rest of its plan. May be NULL. */
 	int (*admit)(
 		const struct plan *plan, const struct plan_unit *unit, struct err *why, void *arg);
+	/* An error refuses a plan of several units before its first write. bytes: plan_space_needed(); promised: the same of the
+	 * plans that are being written. May be NULL. */
+	int (*fits)(size_t bytes, size_t promised, struct err *why, void *arg);
 	const struct db *(*db)(void *arg); /* returns NULL if there is none yet */
 	/* The key `nodeindex` in the cache, until the next turn of the loop; NULL: it is not there. May be NULL. */
 	const struct store_kv *(*node_index)(void *arg);

@@ -10,6 +10,7 @@ from harness.base.wait import wait_until
 from harness.etcd.cluster import SMALL
 from harness.etcd.etcdclient import b64
 from harness.etcd.hosting import BuiltIn, External
+from harness.member.backup import collective, save
 from harness.member.findings import findings, wait_no_finding
 
 QUOTA = 16 << 20
@@ -97,6 +98,29 @@ def test_f101_a_full_database_has_room_for_failovers_joins_and_deletions(new_sit
     assert not site.etcd.alarms()
     wait_until(lambda: not write(mgt2, "n100"), "writes to work again", every=0.5)
     wait_no_finding(mgt1, "etcd_quota")
+
+
+def test_what_cannot_fit_is_refused_before_its_first_write(new_site, tmp_path) -> None:
+    site = new_site(etcd=BuiltIn(quota=16), confluent=None)
+    mgt1, = site.grown(1)
+    mgt1.run("nodedefine n1-n200")
+    mgt1.run("nodeattrib n1 location.u=1")
+    large = "x" * 100_000
+    save(tmp_path, {"nodes": {f"m{n}": {"info.note": {"value": large}} for n in range(200)}})
+    wait_until(lambda: mgt1.collective("restore", str(tmp_path), "--merge", "--dry-run").rc, "the quota to be known")
+    before = repr(site.etcd.list(site.key("nodes/")))
+    for answer in (mgt1.on_nodes("nodeattrib", "n1-n200", f"info.note={large}"),
+                   mgt1.on_nodes("nodedefine", "m1-m200", f"info.note={large}"),
+                   mgt1.collective("restore", str(tmp_path), "--merge")):
+        assert answer.rc and "needs 19.1 MiB in etcd" in answer.err, answer.err
+    assert repr(site.etcd.list(site.key("nodes/"))) == before
+    collective(mgt1, "undo")
+    # Values that the nodes have already need no space.
+    mgt1.run(f"nodeattrib n1-n90 info.note={large}")
+    mgt1.run(f"nodeattrib n1-n91 info.note={large}")
+    assert "in etcd, but only" in mgt1.on_nodes("noderename", "n1-n91", "new{n1}").err
+    mgt1.run("noderemove n1-n91")
+    assert "in etcd, but only" in collective(mgt1, "undo", rc=1).err
 
 
 @pytest.mark.takes(40)

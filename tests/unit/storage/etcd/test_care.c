@@ -261,12 +261,34 @@ START_TEST(a_large_file_costs_the_history_once_until_it_grows)
 }
 END_TEST
 
+/* In the second run the live data leave no room for it. */
+START_TEST(a_small_change_that_does_not_fit_has_the_database_compacted)
+{
+	struct model m = model_new(_i ? 1630 : 1430);
+
+	m.space.revision = _i ? 1 : 200;
+	model_run(&m, 600, 0);
+	ck_assert_uint_eq(m.compactions, 0);
+	ck_assert_uint_lt(etcd_care_room(&m.space, 0), 20 * MIB);
+	ck_assert(etcd_care_is_small(&m.space, 20 * MIB));
+	m.compactors[0].wanted = 20 * MIB;
+	for (int i = 0; i < 5; i++) {
+		m.space.revision++;
+		model_run(&m, 120, 0);
+	}
+	ck_assert_uint_gt(m.compactions, 0);
+	ck_assert_uint_eq(m.compactors[0].wanted, 0);
+	ck_assert((etcd_care_room(&m.space, 0) < 20 * MIB) == _i);
+}
+END_TEST
+
 START_TEST(an_unknown_quota_refuses_nothing)
 {
 	const struct etcd_space space = {.used = 100 * MIB, .revision = 9};
 	struct etcd_compactor compactor = {0};
 
 	ck_assert(!etcd_care_is_reserved(&space, MIB));
+	ck_assert_uint_gt(etcd_care_room(&space, MIB), 1000000 * MIB);
 	ck_assert_int_eq(etcd_care_compact(&compactor, &space, NOW), 0);
 }
 END_TEST
@@ -294,6 +316,7 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, a_deletion_or_growth_ends_the_pause_of_a_full_database, 0, 2);
 	tcase_add_test(t, a_large_file_costs_the_history_once_until_it_grows);
 	tcase_add_test(t, an_unknown_quota_refuses_nothing);
+	tcase_add_loop_test(t, a_small_change_that_does_not_fit_has_the_database_compacted, 0, 2);
 	tcase_add_test(t, alarms_have_a_remedy);
 	suite_add_tcase(all, t);
 	return all;

@@ -143,7 +143,7 @@ struct plan {
 	struct toy_facts *facts;
 	struct toy *toys;
 	char *value;
-	size_t cursor;
+	size_t cursor, measured;
 	int64_t revision;
 	char *why;
 	char *end; /* plan_stop()'s reason */
@@ -324,6 +324,17 @@ void plan_outcome(const struct plan *plan, struct plan_outcome *ret)
 		.unknown = plan->facts->unknown,
 		.revision = plan->revision,
 		.why = plan->why};
+}
+
+/* Takes a call for each object. */
+bool plan_measure(struct plan *plan, const struct db *db UNUSED)
+{
+	return plan->options.space && ++plan->measured < plan->options.n;
+}
+
+size_t plan_space_needed(const struct plan *plan)
+{
+	return plan->options.space * (plan->measured - plan->facts->applied);
 }
 
 void plan_progress(const struct plan *plan, size_t *ret_done, size_t *ret_all)

@@ -385,6 +385,40 @@ START_TEST(a_large_plan_leaves_room_at_etcd)
 }
 END_TEST
 
+START_TEST(a_plan_that_does_not_fit_writes_nothing)
+{
+	const struct toy_options options = {
+		.prefix = "n", .n = 101, .value = "v", .numbers = 101, .space = 10};
+	struct command command;
+
+	rig_begin();
+	rig_submit(&command, &options);
+	rig_wait(&command);
+	rig_rc(&command, -EIO);
+	rig_says(&command, "no room");
+	ck_assert_uint_eq(rig.kv.txns, 0);
+	rig_end();
+}
+END_TEST
+
+START_TEST(two_plans_do_not_count_on_the_same_space)
+{
+	struct command first, second;
+
+	rig_begin();
+	rig_submit(
+		&first, &(struct toy_options){.prefix = "a", .n = 60, .value = "v", .space = 10});
+	rig_submit(
+		&second, &(struct toy_options){.prefix = "b", .n = 60, .value = "v", .space = 10});
+	rig_wait(&first);
+	rig_wait(&second);
+	rig_rc(&first, 0);
+	rig_says(&second, "no room");
+	ck_assert_uint_eq(second.facts.applied, 0);
+	rig_end();
+}
+END_TEST
+
 START_TEST(many_plans_take_their_turns)
 {
 	static struct command commands[2 * WRITER_PLANS_MAX];
@@ -534,6 +568,8 @@ TCase *writer_plans_case(void)
 	tcase_add_test(tc, a_small_plan_does_not_wait_for_a_large_one);
 	tcase_add_test(tc, a_large_plan_leaves_room_at_etcd);
 	tcase_add_test(tc, many_plans_take_their_turns);
+	tcase_add_test(tc, a_plan_that_does_not_fit_writes_nothing);
+	tcase_add_test(tc, two_plans_do_not_count_on_the_same_space);
 	tcase_add_test(tc, a_plan_behind_others_does_not_wait_for_ever);
 	tcase_add_test(tc, a_forgotten_plan_is_completed_if_it_has_begun);
 	tcase_add_test(tc, a_unit_too_large_for_a_transaction_is_refused);

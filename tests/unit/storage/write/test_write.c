@@ -2,6 +2,7 @@
 #include "config.h"
 #include "write/writer.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +59,11 @@ static bool caught_up(int64_t revision, void *arg UNUSED)
 	return revision <= rig.readers;
 }
 
+static int fits(size_t bytes, size_t promised, struct err *why, void *arg UNUSED)
+{
+	return bytes + promised > rig.room ? err_set(why, -ENOSPC, "no room") : 0;
+}
+
 static void make_writer(void)
 {
 	struct writer_config config = {
@@ -68,6 +74,7 @@ static void make_writer(void)
 		.prefix = TOY_PREFIX,
 		.run = "run",
 		.may_write = may_write,
+		.fits = fits,
 		.db = get_db,
 		.progress = progress,
 		.applied = on_applied,
@@ -85,6 +92,7 @@ void rig_begin(void)
 	rig.lagging = false;
 	rig.may_not = 0;
 	rig.loads_until = 0;
+	rig.room = 1000;
 	rig.expected = 0;
 	rig.readers = INT64_MAX;
 	writer_world_begin(&rig.loop, &rig.http, &rig.etcd, &rig.kv);

@@ -60,6 +60,7 @@ struct toy_options {
 	size_t compares; /* of each unit; 0: 1 */
 	bool dense;	 /* compares that the node has no keys, as dense until the first failure */
 	bool deferrable;
+	size_t space;	    /* that each object needs */
 	const char *beside; /* a missing key that is compared as well; NULL: none */
 };
 
@@ -93,6 +94,7 @@ extern struct rig {
 	int may_not;	    /* returned by may_write() */
 	bool asked;	    /* may_write() was called */
 	usec_t loads_until; /* progress() changes until then */
+	size_t room;	    /* for fits() */
 	int64_t expected;
 	int64_t readers; /* the revision that they have */
 } rig;
