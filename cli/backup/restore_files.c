@@ -2,9 +2,12 @@
 #include "cli/backup/restore_files.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/sysinfo.h>
 #include <yaml.h>
 
 #include "base/buf.h"
@@ -24,6 +27,7 @@
 #define KEYS_MAX     ((size_t)512 << 10)
 #define BUNDLE	     "collective-bundle "
 #define SMALL_MAX    ((size_t)1 << 20)
+#define BEGINNING    4096
 #define PROBLEMS_MAX 100
 #define EVERYTHING   "everything"
 
@@ -67,15 +71,15 @@ static size_t parse_token(const char *s, bool quoted, const char **replacement)
 	return *s == '\\' && s[1] ? 2 : 1;
 }
 
-/* Both return -EINVAL with the place of the error, and never quote the text. */
+/* Both return an error with the place of the error, and never quote the text. */
 static int MUST_CHECK restore_parse_json(const struct buf *text, json **ret, struct err *err)
 {
 	CLEANUP(buf_wipe) struct buf strict = BUF_INIT(2 * text->len + 1);
 	bool quoted = false;
 	int rc = json_parse_file(buf_cstr(text), text->len, ret, err);
 
-	if (rc == 0)
-		return 0;
+	if (rc == 0 || rc == -ENOMEM)
+		return rc;
 	for (size_t i = 0, len; i < text->len; i += len) {
 		const char *s = text->data + i, *replacement = NULL;
 
@@ -138,6 +142,8 @@ static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **r
 	mapping = event.type == YAML_MAPPING_START_EVENT;
 	if (!mapping && event.type != YAML_SEQUENCE_START_EVENT)
 		return 0;
+	if (!mapping && depth == 0)
+		return err_set(err, -EINVAL, "expected an object, found an array");
 	value = mapping ? json_new_object() : json_new_array();
 	for (;;) {
 		CLEANUP(json_wipep) json *first = NULL;
@@ -179,14 +185,67 @@ static int MUST_CHECK restore_parse_yaml(const struct buf *text, json **ret, str
 
 /* ---- the files ---- */
 
-/* The folder may be from somebody else: reading from a pipe there could block for ever. */
-static int check_regular(const char *path, struct err *err)
+/* All that this process could get, even if it were alone. */
+static uint64_t memory_limit(void)
+{
+	struct rlimit space = {.rlim_cur = RLIM_INFINITY};
+	struct sysinfo system;
+
+	(void)getrlimit(RLIMIT_AS, &space);
+	if (sysinfo(&system) < 0)
+		return space.rlim_cur;
+	return MIN(
+		space.rlim_cur, ((uint64_t)system.totalram + system.totalswap) * system.mem_unit);
+}
+
+/* Refuses a long file that is no backup at all, such as the image of a disk, without reading the rest. */
+static int check_beginning(const char *path, bool yaml, struct err *err)
+{
+	CLEANUP(buf_wipe) struct buf b = BUF_INIT(BEGINNING);
+	const char *first;
+	int rc;
+
+	if (file_read(path, &b, NULL) != -EMSGSIZE)
+		return 0;
+	rc = textfile_decode(&b, path, err);
+	/* The conversion from UTF-16 fails if a character is cut in two. */
+	if (!b.len)
+		return 0;
+	if (rc < 0 || yaml)
+		return rc;
+	first = b.data + strspn(b.data, " \t\n");
+	if (*first && *first != '{')
+		return err_set(
+			err, -EINVAL, "%s is not a backup: it does not begin with '{'", path);
+	return 0;
+}
+
+/* The folder may be from somebody else: a pipe there could block for ever, and a huge file could use up the memory. */
+static int check_file(const char *path, bool yaml, size_t max, struct err *err)
 {
 	struct stat st;
+	uint64_t needed;
+	int rc;
 
 	if (stat(path, &st) < 0)
 		return err_errno(err, -errno, "cannot open %s", path);
-	return S_ISREG(st.st_mode) ? 0 : err_set(err, -EINVAL, "%s is not a file", path);
+	if (!S_ISREG(st.st_mode))
+		return err_set(err, -EINVAL, "%s is not a file", path);
+	if ((uint64_t)st.st_size > max)
+		return err_set(err, -EMSGSIZE,
+			"%s is too large for a backup: it has %" PRIu64
+			" bytes, at most %zu are accepted",
+			path, (uint64_t)st.st_size, max);
+	rc = check_beginning(path, yaml, err);
+	/* The text is in memory together with what is parsed of it. */
+	needed = 2 * (uint64_t)st.st_size;
+	if (rc == 0 && needed > memory_limit())
+		return err_set(err, -ENOMEM,
+			"reading %s needs more than %" PRIu64
+			" MiB of memory, but this command can get only %" PRIu64
+			" MiB: raise ulimit -v, or run it on a larger server",
+			path, needed >> 20, memory_limit() >> 20);
+	return rc;
 }
 
 /* The path of NAME.json, or that of NAME.yaml if the folder has only this. The caller frees it. */
@@ -203,13 +262,13 @@ static int restore_files_read_json(
 {
 	CLEANUP(freep) char *path = restore_files_path(folder, name);
 	struct buf b = BUF_INIT(max);
-	int rc = check_regular(path, err);
+	bool yaml = text_eq(strrchr(path, '.'), ".yaml");
+	int rc = check_file(path, yaml, max, err);
 
 	if (rc == 0)
 		rc = textfile_read(path, &b, err);
 	if (rc == 0) {
-		rc = text_eq(strrchr(path, '.'), ".yaml") ? restore_parse_yaml(&b, ret, err)
-							  : restore_parse_json(&b, ret, err);
+		rc = yaml ? restore_parse_yaml(&b, ret, err) : restore_parse_json(&b, ret, err);
 		if (rc < 0)
 			err_wrap(err, rc, "%s", path);
 	}

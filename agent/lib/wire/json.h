@@ -35,7 +35,8 @@ typedef struct cJSON json;
 #define JSON_EXACT_MAX 9007199254740992.0 /* a double holds integers up to 2^53 exactly */
 
 /* text[0..len) must be exactly one value; free *ret with json_free(). -EINVAL with the byte offset
- * in the error text, which does not quote the input, because that may hold a secret. */
+ * in the error text, which does not quote the input, because that may hold a secret. -ENOMEM: the value
+ * does not fit into memory. */
 int json_parse(const char *text, size_t len, json **ret, struct err *err) MUST_CHECK;
 /* Appends the value without blanks, members in the order in which they were added, non-ASCII
  * characters unescaped. -EMSGSIZE: b is full and unchanged. */

@@ -168,7 +168,11 @@ static int json_text_parse(const char *text, size_t len, bool lines, json **ret,
 	}
 	if (s.depth > 0)
 		return json_text_fail(&s, "unexpected end of input inside an object or array");
+	errno = 0;
 	value = cJSON_ParseWithLengthOpts(text, len, &stop, 0);
+	if (!value && errno == ENOMEM)
+		return err_set(
+			err, -ENOMEM, "there is not enough memory to parse %zu bytes of JSON", len);
 	s.at = stop ? (const unsigned char *)stop : s.begin;
 	if (!value)
 		return json_text_fail(&s,

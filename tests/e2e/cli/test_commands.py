@@ -10,7 +10,7 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.terminal import echoes, on_terminal, read_until
-from harness.member.agent import COMMAND, run_command, spawn_command
+from harness.member.agent import COMMAND, run_command, sanitized, spawn_command
 from harness.member.fake import FakeAgent, frame, frames
 
 
@@ -35,11 +35,6 @@ def large():
     """An answer of 400,000 frames: 20,000 nodes with 20 attributes."""
     return b"".join(frame(value(f"n{n}", f"custom.a{a}", value="x" * 20, inheritedfrom="everything"))
                     for n in range(1, 20001) for a in range(20)) + frames([])
-
-
-def sanitized():
-    return "asan" in subprocess.run(["ldd", COMMAND], capture_output=True, text=True,
-                                    check=False).stdout
 
 
 def test_a_large_answer_is_printed_as_it_comes(fake, large):

@@ -49,6 +49,11 @@ def config_text(value, depth=0):
     return f'"{text}"'
 
 
+def sanitized():
+    return "asan" in subprocess.run(["ldd", COMMAND], capture_output=True, text=True,
+                                    check=False).stdout
+
+
 def spawn_command(program, *args, socket, command=COMMAND, **kwargs):
     """A command for nodes or groups, called by its own name as the link beside `collective` does."""
     env = dict(os.environ, CONFLUENT_HOST=socket, **kwargs.pop("env", {}))
