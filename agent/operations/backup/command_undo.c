@@ -655,6 +655,14 @@ static void undo_on_entries(const struct etcd_result *result, void *arg)
 		command_failf(cmd, "cannot read the history from etcd: %s", result->text);
 		return;
 	}
+	/* A slip of the finger must not have all commands of the site read, and then undone. */
+	if (u->choice.range && u->choice.last > result->reply->header.revision) {
+		command_failf(cmd,
+			"revision %" PRId64 " does not exist yet, the latest is %" PRId64
+			"; see collective history --changes",
+			u->choice.last, result->reply->header.revision);
+		return;
+	}
 	for (size_t i = 0; i < result->reply->n_kvs; i++)
 		cmd->revision = MAX(cmd->revision, result->reply->kvs[i].mod_revision);
 	u->deadline = loop_now(cmd->env->rt->loop) + CATCH_UP;

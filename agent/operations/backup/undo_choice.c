@@ -449,7 +449,7 @@ int undo_choice_finish(struct undo_choice *c, const struct history *history, str
 		return err_set(err, -ESTALE,
 			"revision %" PRId64 " can't be undone, because etcd was %s since",
 			c->target->revision, history_kind_name(replacement->kind));
-	/* A range that reaches into the future must not grow between the question and the undo. */
+	/* The runs of one undo are recognized by their label, however its end was typed. */
 	if (c->range) {
 		free(c->label);
 		c->label = xasprintf("%" PRId64 "-%" PRId64, c->first, c->newest);

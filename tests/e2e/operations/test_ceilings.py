@@ -8,6 +8,7 @@ import pytest
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
 from harness.member.agent import COMMAND, sanitized
+from harness.member.backup import collective
 from harness.member.users import make_members  # noqa: F401 (a fixture)
 from harness.member.wire import crowd
 
@@ -46,6 +47,12 @@ def test_a_backup_that_needs_more_memory_than_there_is_is_refused(members, tmp_p
     assert "not enough memory" in restore_in_little_memory(members[0], tmp_path)
     os.truncate(tmp_path / "main.json", 140 * MIB)
     assert "needs more than 280 MiB of memory" in restore_in_little_memory(members[0], tmp_path)
+
+
+def test_an_undo_of_revisions_that_do_not_exist_yet_is_refused(members):
+    members[0].run("nodedefine n1")
+    error = collective(members[0], "undo", "1-99999999999", "--dry-run", rc=1).err
+    assert "revision 99999999999 does not exist yet" in error
 
 
 def test_changes_beyond_the_memory_for_plans_wait_for_their_turn(members):

@@ -117,7 +117,7 @@ def test_a_range_includes_a_restore(members, tmp_path):
     save(tmp_path, {"nodes": {"n1": {"location.u": {"value": "2"}}}, "users": {"eve": {"role": "Monitor"}}})
     first = int(restore(mgt1, str(tmp_path), "--merge")[1])
     mgt1.run("nodeattrib n1 location.u=3")
-    collective(mgt1, "undo", f"{first}-{first + 1000}")
+    collective(mgt1, "undo", f"{first}-{mgt1.world.etcd.revision()}")
     assert stored(mgt1) == before
 
 
