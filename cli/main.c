@@ -12,11 +12,22 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/num.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/verb.h"
 
 /* Long answers are printed line by line, so a large buffer saves system calls. */
 #define OUTPUT_BUFFER ((size_t)64 << 10)
+
+/* At a prompt the commands are functions (etc/profile), so `kill $!` reaches only the subshell that waits for this process. */
+static void end_with_subshell(void)
+{
+	const char *subshell = getenv("COLLECTIVE_SUBSHELL");
+	int64_t pid;
+
+	if (subshell && num_i64(subshell, &pid) == 0 && pid == getppid())
+		prctl(PR_SET_PDEATHSIG, SIGTERM);
+}
 
 int main(int argc, char **argv)
 {
@@ -29,6 +40,7 @@ int main(int argc, char **argv)
 	prctl(PR_SET_DUMPABLE, 0);
 	/* "nodeattrib compute | head" must end without a message, also if the parent process ignores the signal */
 	signal(SIGPIPE, SIG_DFL);
+	end_with_subshell();
 	setvbuf(stdout, NULL, isatty(STDOUT_FILENO) ? _IOLBF : _IOFBF, OUTPUT_BUFFER);
 	progress_init(stderr);
 	status = cli_run(argc, argv, getenv("CONFLUENT_HOST"), stdin, stdout, stderr);

@@ -9,6 +9,9 @@ if [ -n "${BASH_VERSION-}" ] && [ "${-#*i}" != "$-" ]; then
 	_collective_run() {
 		set -- "COLLECTIVE_TYPED=${_collective_typed-$1}" "$@"
 		unset _collective_typed
+		# With this, `kill $!` ends a command in the background, and not only its subshell.
+		# shellcheck disable=SC3028
+		[ "$BASHPID" = $$ ] || set -- "COLLECTIVE_SUBSHELL=$BASHPID" "$@"
 		CURRENT_CMDLINE=$(HISTTIMEFORMAT='' builtin history 1) env "$@"
 	}
 	# In the body of a function, BASH_COMMAND is no longer the call. A redirection of the function is expanded earlier,

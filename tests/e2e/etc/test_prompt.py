@@ -133,6 +133,16 @@ def test_behind_an_alias_that_ends_with_a_blank_the_command_is_as_typed(tmp_path
     assert REFUSED in said
 
 
+@pytest.mark.parametrize("confluent", [False, True])
+def test_a_command_in_the_background_can_be_killed_by_its_pid(tmp_path, confluent):
+    """It reads from the pipe until it ends, and only then does the shell's write fail."""
+    server = Server(tmp_path, "bash", confluent)
+    os.mkfifo(tmp_path / "pipe")
+    said = server.type("nodeattrib n1 -s pipe &\nexec 7>pipe\nkill $!\n"
+                       "(while echo >&7; do sleep 0.05; done); echo ended $?")
+    assert "ended" in said and PASSED not in said, said
+
+
 @pytest.mark.needs("man")
 @pytest.mark.parametrize("shell", SHELLS)
 @pytest.mark.parametrize("again", ["", "source ./confluent_env\n"])
