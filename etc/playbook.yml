@@ -51,9 +51,12 @@
     site: "{{ (member_views | selectattr('quorum') | list + views) | first }}"
     record: "{{ site.members | default([]) | selectattr('name', '==', inventory_hostname) | first | default({}) }}"
     paused: "{{ 'paused' in site.findings | map(attribute='id') }}"
-    # What this server says while a task waits for it.
+    # What this server says while a task waits for it. Such a task has its condition in failed_when: from ansible-core 2.19 on,
+    # `failed_when: false` would let it pass after its last try.
     latest: "{{ polled.stdout | default('{}', true) | from_json }}"
     warnings: "{{ latest.findings | rejectattr('silenced') | rejectattr('level', '==', 'notice') | list }}"
+    # A dark rack may make any member seem to fail, so nodes_failing proves nothing.
+    faults: "{{ warnings | rejectattr('id', '==', 'nodes_failing') | list }}"
     ready: >-
       {{ latest.quorum | default(false)
          and not latest.findings | selectattr('member', '==', inventory_hostname)
@@ -173,7 +176,7 @@
         # A head node that does not answer may have a collective already.
         - name: Check that a head node can invite
           ansible.builtin.assert:
-            that: member_views | selectattr('quorum') | list or (not member_views and views | length == heads | length)
+            that: member_views | selectattr('quorum') | list | length > 0 or (not member_views and views | length == heads | length)
             fail_msg: No head node with quorum answers. Start {{ heads | join(', ') }}, and see collective status there
           run_once: true
 
@@ -220,7 +223,8 @@
           ansible.builtin.command: >-
             /usr/bin/collective invite {{ inventory_hostname }} --json
             {{ '-n' if is_service_node or not record.eligible | default(true) else '' }}
-          delegate_to: "{{ site.name }}"
+          # Ansible evaluates this even for a task that it skips, when no head node was asked.
+          delegate_to: "{{ site.name | default(inventory_hostname) }}"
           register: invited
           changed_when: true
           throttle: 1
@@ -243,13 +247,6 @@
         - name: Report the error
           ansible.builtin.fail:
             msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg, true) }}"
-
-    # It would keep the other servers from their turns. Drains of administrators stay.
-    - name: End the stop of an interrupted run
-      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop
-      when: "record.stop_by | default('') is search(': playbook$')"
-      register: resumed
-      changed_when: true
 
 - name: Prepare the service nodes for deployment
   hosts: service_nodes:&collective_up
@@ -278,8 +275,8 @@
           when: blank.rc == 0
           register: polled
           changed_when: false
-          failed_when: false
-          until: ready
+          failed_when: not ready
+          until: polled is not failed
           retries: "{{ tries }}"
           delay: 5
 
@@ -332,6 +329,44 @@
           changed_when: stored.stdout == 'changed'
           no_log: true
 
+# That run was interrupted, or has ended because the server did not work after its reboot. Drains of administrators stay.
+- name: End the stop of an earlier run
+  hosts: collective:service_nodes:&collective_up
+  become: true
+  gather_facts: false
+  vars: *vars
+  tasks:
+    - name: Take the server back
+      when: "record.stop_by | default('') is search(': playbook$') and not ansible_check_mode"
+      block:
+        - name: Wait until there is no warning about it
+          ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
+          vars:
+            its_own: "{{ faults | selectattr('member', '==', inventory_hostname) | rejectattr('id', '==', 'draining') | list }}"
+          register: polled
+          changed_when: false
+          failed_when: not ready or its_own | length > 0
+          until: polled is not failed
+          retries: "{{ tries }}"
+          delay: 5
+
+        - &undrain
+          name: Let the server take nodes again
+          ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop --if-needed --json
+          register: undrained
+          changed_when: undrained.rc == 0 and (undrained.stdout | from_json).changed
+          until: undrained.rc == 0
+          retries: "{{ tries }}"
+          delay: 5
+      rescue:
+        - &give_up
+          name: End the run at a server that does not work
+          ansible.builtin.fail:
+            msg:
+              - "{{ inventory_hostname }} stays drained, and no further server is rebooted."
+              - "{{ faults | map(attribute='text') | list if latest.findings is defined else ansible_failed_result.msg | default('') }}"
+              - "Repair it and repeat the run, or accept it as it is: collective undrain {{ inventory_hostname }} --stop"
+
 - name: Reboot in turn
   hosts: collective:service_nodes:&collective_up
   become: true
@@ -348,53 +383,88 @@
       ansible.builtin.meta: end_host
       when: not due.stat.exists or ansible_check_mode
 
-    - name: Note the state before the reboot
+    - name: Ask for the members
       ansible.builtin.command: /usr/bin/collective status --json
-      register: before
+      register: listed
       changed_when: false
 
-    # Somebody may be working on a drained server. Waiting is of no use if only an administrator can remove the obstacle.
-    - name: Wait until the collective can spare the server and its jobs have ended, and move its nodes
-      ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --reason playbook --json
+    # Such a server is switched off, or --limit leaves it out. Its update may be what keeps it from booting.
+    - name: Check that each server has returned from its reboot
+      ansible.builtin.assert:
+        that: missing | length == 0
+        fail_msg: "An earlier run has stopped {{ missing | join(', ') }}. Repair it, or: collective undrain MEMBER --stop"
+        quiet: true
       vars:
-        members: "{{ (before.stdout | from_json).members }}"
+        missing: >-
+          {{ (listed.stdout | from_json).members | selectattr('stop_by', 'defined')
+             | selectattr('stop_by', 'search', ': playbook$') | map(attribute='name') | list }}
+
+    # Somebody may be working on a drained server.
+    - name: Drain the server
+      when: inventory_hostname not in members | selectattr('draining') | map(attribute='name')
+      vars:
+        members: "{{ (listed.stdout | from_json).members }}"
         working: "{{ members | selectattr('eligible') | rejectattr('stop') | rejectattr('state', '==', 'offline') | list }}"
         needed: "{{ [members | selectattr('etcd_role', '==', 'voter') | list | length // 2 + 2, 3] | max }}"
         lasting: "{{ ['paused', 'drained', 'orphaned', 'no_candidates'] + (['quorum'] if working | length < needed | int else []) }}"
-        reasons: "{{ (turn.stdout | default('{}', true) | from_json).reasons | default([]) | map(attribute='id') | list }}"
-      when: inventory_hostname not in members | selectattr('draining') | map(attribute='name')
-      register: turn
-      changed_when: turn.rc == 0 or 'installing' in reasons
-      failed_when: turn.rc != 0 and not reasons | intersect(lasting + ['installing'])
-      until: turn is not failed
-      retries: "{{ tries }}"
-      delay: 5
+        answer: "{{ turn.stdout | default('{}', true) | from_json }}"
+        reasons: "{{ answer.reasons | default([]) | map(attribute='id') | list }}"
+      block:
+        # Ansible does the waiting. A command that waited on the server would outlive an interrupted run, and drain it later.
+        # Waiting is of no use if only an administrator can remove the obstacle.
+        - name: Wait until the collective can spare the server and its jobs have ended, and move its nodes
+          ansible.builtin.command: &drain /usr/bin/collective drain {{ inventory_hostname }} --stop --reason playbook --json
+          register: turn
+          changed_when: turn.rc == 0 or 'installing' in reasons
+          failed_when: turn.rc != 0 and reasons | intersect(lasting + ['installing']) | length == 0
+          until: turn is not failed
+          retries: "{{ tries }}"
+          delay: 5
+
+        - name: Show the warnings about the moves
+          ansible.builtin.debug:
+            msg: "{{ answer.warnings }}"
+          when: turn is changed and 'warnings' in answer
+
+        # It is the server's turn, so no further node boots from it. The agent gives a node up after an hour.
+        - name: Spare the nodes that install from the server
+          when: turn is changed and turn.rc != 0
+          block:
+            - name: Name them
+              ansible.builtin.debug:
+                msg: "{{ [answer.reasons[0].text] + answer.notes | default([]) }}"
+
+            - name: Wait until they have finished
+              ansible.builtin.command: *drain
+              register: spared
+              changed_when: false
+              until: spared.rc == 0
+              retries: 420
+              delay: 10
+      always:
+        # A refusal may come after the nodes have moved.
+        - name: End the stop of a server that is not rebooted
+          ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop --if-needed --json
+          when: turn is failed or turn is not changed or spared is failed
+          register: released
+          changed_when: released.rc == 0 and (released.stdout | from_json).changed
+          failed_when: false
 
     - name: Say why the server is not rebooted
       ansible.builtin.debug:
         msg: "{{ inventory_hostname }} is NOT REBOOTED: {{ turn.stderr | default('an administrator has drained it') }}"
       when: turn is not changed
 
-    - name: Show the warnings about the moves
-      ansible.builtin.debug:
-        msg: "{{ (turn.stdout | from_json).warnings }}"
-      when: turn is changed and 'warnings' in turn.stdout | from_json
-
     - name: Leave it to a later run
       ansible.builtin.meta: end_host
       when: turn is not changed
 
-    # It is the server's turn, so no further node boots from it. The agent gives a node up after an hour.
-    - name: Spare the nodes that install from the server
-      when: turn.rc != 0
-      block:
-        - name: Name them
-          ansible.builtin.debug:
-            msg: "{{ [(turn.stdout | from_json).reasons[0].text] + (turn.stdout | from_json).notes | default([]) }}"
-
-        - name: Wait until they have finished
-          ansible.builtin.command: /usr/bin/collective drain {{ inventory_hostname }} --stop --reason playbook --timeout 70m
-          changed_when: false
+    # The warnings that the stop itself causes are among these.
+    - name: Note the warnings before the reboot
+      ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
+      register: before
+      changed_when: false
+      failed_when: before.stdout == ''
 
     - name: Reboot
       ansible.builtin.reboot:
@@ -404,25 +474,25 @@
       when: is_service_node
       block: [*install, *enable, *survey, *join, *initialize]
 
-    - name: Let the server take nodes again
-      ansible.builtin.command: /usr/bin/collective undrain {{ inventory_hostname }} --stop --if-needed --json
-      register: undrained
-      changed_when: undrained.rc == 0 and (undrained.stdout | from_json).changed
-      until: undrained.rc == 0
-      retries: 150
-      delay: 2
+    # A server that does not work keeps its stop, so that it gets no nodes.
+    - name: Take the server back
+      block:
+        # A fault that is known of another server is still news about this one, so the member is compared, too.
+        - name: Wait until the server works, and there is no new warning
+          ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
+          vars:
+            former: "{{ (before.stdout | from_json).findings }}"
+            known: "{{ former | map(attribute='id') | zip(former | map(attribute='member')) | map('join', ' ') | list }}"
+            found: "{{ faults | map(attribute='id') | zip(faults | map(attribute='member')) | map('join', ' ') | list }}"
+          register: polled
+          changed_when: false
+          failed_when: not ready or found | difference(known) | length > 0
+          until: polled is not failed
+          retries: "{{ tries }}"
+          delay: 5
 
-    # A reboot does not end the warnings that the site had before. A dark rack may make any member seem to fail.
-    - name: Wait until the server works, and there is no new warning
-      ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
-      vars:
-        known: "{{ (before.stdout | from_json).findings | map(attribute='id') | list + ['nodes_failing'] }}"
-      register: polled
-      changed_when: false
-      failed_when: false
-      until: ready and not warnings | rejectattr('id', 'in', known) | list
-      retries: "{{ tries }}"
-      delay: 5
+        - *undrain
+      rescue: [*give_up]
 
 - name: Return the nodes
   hosts: collective:service_nodes:&collective_up
@@ -444,8 +514,8 @@
           ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
           register: polled
           changed_when: false
-          failed_when: false
-          until: ready
+          failed_when: not ready
+          until: polled is not failed
           retries: "{{ tries }}"
           delay: 5
 
@@ -464,10 +534,8 @@
       ansible.builtin.command: /usr/bin/collective rebalance --json
       run_once: true
       vars:
-        stops: >-
-          {{ ansible_play_hosts | map('extract', hostvars, 'undrained') | select('defined') | list
-             + ansible_play_hosts | map('extract', hostvars, 'resumed') | list }}
-      when: stops | select('changed') | list and not paused
+        stops: "{{ ansible_play_hosts | map('extract', hostvars) | selectattr('undrained', 'defined') | map(attribute='undrained') }}"
+      when: stops | select('changed') | list | length > 0 and not paused
       register: rebalanced
       changed_when: rebalanced.rc == 0 and (rebalanced.stdout | from_json).changed
       until: rebalanced.rc == 0

@@ -12,7 +12,7 @@ from harness.base.required import missing
 from harness.confluent.real import is_older_than
 from harness.machines.confluent_machine import Room, Server
 from harness.machines.confluent_steps import SIGN, repeat
-from harness.machines.playbook import play
+from harness.machines.playbook import each_ansible, play  # noqa: F401 (a fixture)
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
@@ -74,6 +74,10 @@ class Rack(Room):
     NAMES = "mgt1", "sn1"
     SERVER = Deployer
 
+    def __init__(self, ansible):
+        super().__init__()
+        self.ansible = ansible
+
     def boot_blank(self):
         former = self.servers["sn1"]
         former.kill()
@@ -85,16 +89,17 @@ class Rack(Room):
 
     def play(self, *arguments):
         """Returns the number of changes."""
-        text = play(self, "[collective]\nmgt1\n[service_nodes]\nsn1\n", lambda _: self.boot_blank(), *arguments)
+        text = play(self.ansible, self, "[collective]\nmgt1\n[service_nodes]\nsn1\n", lambda _: self.boot_blank(),
+                    *arguments)
         return sum(map(int, re.findall(r" changed=(\d+)", text)))
 
 
 @pytest.fixture(name="rack")
-def make_rack():
-    for program in "ansible-playbook", "nginx", "in.tftpd", "cpio":
+def make_rack(ansible):
+    for program in "nginx", "in.tftpd", "cpio":
         if not shutil.which(program):
             missing(f"{program} is not installed")
-    rack = Rack()
+    rack = Rack(ansible)
     try:
         rack.boot()
         for server in rack.servers.values():

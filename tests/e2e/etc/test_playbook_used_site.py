@@ -9,7 +9,7 @@ from harness.base.wait import wait_until
 from harness.confluent.real import BMC_PASSWORD, BMC_USER
 from harness.deployment.real_nodes import Cluster
 from harness.machines.confluent_steps import repeat
-from harness.machines.playbook import play
+from harness.machines.playbook import each_ansible, play  # noqa: F401 (a fixture)
 from harness.manual.pages import blocks
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
@@ -82,7 +82,7 @@ def test_mistakes_are_reported_until_their_remedy(room):
 
 
 @pytest.mark.takes(400)
-def test_the_playbook_reboots_all_servers_without_force(room):
+def test_the_playbook_reboots_all_servers_without_force(room, ansible):
     def boot(name):
         assert name != "mgt2" or not installing
         rebooted.append(name)
@@ -101,6 +101,6 @@ def test_the_playbook_reboots_all_servers_without_force(room):
     wait_said(mgt1, "status", "most nodes that mgt1 has recently tried are failing")
     for server in room.servers.values():
         server.run("touch", "/run/reboot-required")
-    text = play(room, "[collective]\nmgt3\nmgt2\nmgt1\n", boot, on_output=on_output)
+    text = play(ansible, room, "[collective]\nmgt3\nmgt2\nmgt1\n", boot, on_output=on_output)
     assert sorted(rebooted) == list(room.NAMES) and "10 of 11 consoles are not connected" in text
     assert repeat(room.servers["mgt1"], "nodedeploy n1") == "n1: completed: el\n"
