@@ -1,4 +1,4 @@
-# Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks.
+# Files that are installed with the programs: sample configuration, systemd units, completion, shell profiles, hooks, procedures.
 ETC_MADE = etc/collective.conf etc/collectived.service etc/collectived-etcd.service etc/collectived-etcd.timer \
 	etc/collectived-bridge.service etc/collectived-guard.service etc/collectived-hook@.service etc/tmpfiles.conf \
 	etc/profile/zz-collective.sh etc/profile/zz-collective.csh etc/profile/typed \
@@ -20,7 +20,7 @@ $(ETC_MADE): %: %.in Makefile
 # Administrators enable them with links in hooks.d.
 hooksdir = $(pkgdatadir)/hooks
 dist_hooks_SCRIPTS = etc/hooks/conserver etc/hooks/open-console etc/hooks/prometheus
-dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate
+dist_pkgdata_SCRIPTS = etc/keepalived/floating-certificate etc/procedures/nightly-archive etc/procedures/reboot-in-turn
 # SELinux lets only the scripts in this folder use the agent's socket.
 keepaliveddir = $(exec_prefix)/libexec/keepalived
 dist_keepalived_SCRIPTS = etc/keepalived/collective-serves-nodes

@@ -11,7 +11,7 @@ from harness.deployment.installer import together
 from harness.machines.confluent_machine import Room
 from harness.machines.confluent_steps import enable
 from harness.manual.guide_reader import Reader
-from harness.manual.pages import blocks
+from harness.manual.pages import REST_OF_THE_LIST, blocks
 
 pytestmark = [pytest.mark.real_confluent, pytest.mark.slow]
 
@@ -41,8 +41,9 @@ def test_a_server_is_added_and_another_is_rebooted():
             reader.type(f"collective rebalance --unmanaged && nodepower n{number}")
 
         enable(new)
-        for lines in blocks("Add a server to a running site"):
-            for line in lines:
+        for line in blocks("Add a server to a running site")[0]:
+            # This site deploys no nodes.
+            if line != REST_OF_THE_LIST:
                 reader.type(line)
         assert_each_member_drives_a_node(reader)
 

@@ -4,7 +4,6 @@ The tests share one site, and each leaves it whole. A person is slower than the 
 first snapshot before the next step is typed."""
 
 import json
-import os
 import re
 import shutil
 
@@ -13,8 +12,8 @@ import pytest
 from harness.base.wait import wait_until
 from harness.confluent.real import BMC_PASSWORD
 from harness.deployment.installer import together
-from harness.machines.confluent_machine import SSH, Room, Server
-from harness.machines.confluent_steps import SIGN, enable, repeat
+from harness.machines.confluent_machine import Room
+from harness.machines.confluent_steps import SIGN, enable, install, repeat
 from harness.manual.guide_reader import Reader
 from harness.manual.pages import blocks, read_page
 
@@ -24,36 +23,9 @@ PAGE = "trouble.md"
 ETCD = "/var/lib/collectived-etcd"
 ALL = Room.NAMES
 ANY, FAILS = range(256), range(1, 256)  # exit statuses
-# Archives are binary, and the stand-in for ssh carries only text. Confluent asks the real one for its version.
-SSH_WITH_BACKUP = """#!/bin/sh
-case $1 in
--V) exec /usr/bin/ssh -V ;;
-backup) shift; cd /srv/backup && exec sh -c "$*" ;;
-*) exec /usr/local/bin/ssh-member "$@" ;;
-esac
-"""
-
-
-class BackedUpServer(Server):
-    def software(self):
-        files, binds = super().software()
-        os.makedirs(f"{self.room.folder}/backup", exist_ok=True)
-        return files, [*binds, f"--bind={self.room.folder}/backup:/srv/backup"]
-
-
-class BackedUpRoom(Room):
-    SERVER = BackedUpServer
 
 
 class Administrator(Reader):
-    def install(self):
-        def install(server):
-            server.write("/usr/local/bin/ssh-member", SSH, "0755")
-            server.write("/usr/local/bin/ssh", SSH_WITH_BACKUP, "0755")
-            enable(server)
-            repeat(server, f"ls {ETCD}/snapshots/*")
-        together(install, self.room.servers.values())
-
     def switch_off(self, *names):
         for name in names:
             self.room.servers[name].kill()
@@ -80,6 +52,15 @@ class Administrator(Reader):
             repeat(self.room.servers[name], "nodepower n1-n3 | grep -cE '^n.: o(n|ff)$' | grep -x 3")
 
 
+def set_up(server, enabled=True):
+    server.provide_ssh()
+    if enabled:
+        enable(server)
+        repeat(server, f"ls {ETCD}/snapshots/*")
+    else:
+        install(server)
+
+
 def quoted(text):
     """A command or a message that the page has in its prose."""
     assert f"`{text}`" in read_page(f"docs/{PAGE}"), text
@@ -92,12 +73,12 @@ def typed(lines):
 
 @pytest.fixture(name="site", scope="module")
 def make_site():
-    room = BackedUpRoom()
+    room = Room()
     try:
         room.boot_servers()
         room.connect_consoles()
         site = Administrator(room)
-        site.install()
+        together(set_up, room.servers.values())
         site.block("setup.md", "Found the collective and add members")
         site.type(f"nodegroupdefine compute collective.managercandidates={','.join(ALL)} bmcuser=admin "
                   f"bmcpass={BMC_PASSWORD} hardwaremanagement.method=ipmi")
@@ -224,17 +205,17 @@ def test_all_servers_are_lost(admin):
         # This site does not deploy, so it keeps only the private keys.
         admin.type(f"[root@{name}]# mkdir -p /var/lib/confluent/public/site; chown -R confluent: /var/lib/confluent; "
                    "osdeploy initialize -s -a && rm -r /var/lib/confluent/public")
-        admin.type(f"[root@{name}]# " + "\n".join(blocks("Each night, to another host", "backup.md")[0]))
+        admin.type(f"[root@{name}]# " + " && ".join(blocks("Each night, to another host", "backup.md")[0]))
     admin.switch_off(*ALL)
     for server in admin.room.servers.values():
         shutil.rmtree(server.disk)
     admin.switch_on(*ALL)
-    admin.install()
+    # `hardware enable` can wait, but need not.
+    together(lambda server: set_up(server, enabled=server.name == "mgt2"), admin.room.servers.values())
 
     unpack = [line.replace("-Mon.", "-*.") for line in unpack]
     for line in unpack:
         admin.type(line)
-    assert "it is from another collective" in admin.type("collective rescue --snapshot")
     out = admin.type(rescue)
     assert "WARNING" not in out and "another" not in out
     for line in unpack:

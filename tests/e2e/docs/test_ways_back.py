@@ -24,13 +24,13 @@ SECRET = "secret.hardwaremanagementpassword"
 class Guide(Room):
     """Replaces the paths of an installed server by those of the test's."""
 
-    def shell(self, script, server=""):
+    def shell(self, script, server="", **options):
         there = self.servers[server]
         for written, real in (("/etc/collective", there.config_dir), ("/etc/confluent", there.config_file),
                               ("/var/lib/collectived-etcd", f"{there.home}/etcd"), (" /root/", f" {there.home}/"),
                               ("-o collective-etcd -g collective-etcd", ""), ("-Mon.", "-*.")):
             script = script.replace(written, real)
-        return super().shell(script, server)
+        return super().shell(script, server, **options)
 
 
 def define(member):
@@ -210,12 +210,13 @@ def test_a_site_returns_from_its_nightly_archives(new_site, tmp_path):
     members = mgt1, _, _ = site.grown(3)
     define(mgt1)
     guide = Guide(site, tmp_path, members)
-    (tmp_path / "backup").mkdir()
-    (tmp_path / "backup" / "up").touch()
-    ((nightly,),) = blocks("Each night, to another host", "backup.md")
+    nightly, one_node = blocks("Each night, to another host", "backup.md")
     for name in ("mgt2", "mgt1"):
-        guide.shell(nightly, name)
+        guide.shell(" && ".join(nightly), name)
     assert [path.stat().st_mode & 0o777 for path in tmp_path.glob("backup/*.tar.gz")] == [0o600] * 2
+    mgt1.run("noderemove n2")
+    guide.shell(" && ".join(one_node).replace("n9", "n2").replace(">/root/", "> /root/"), "mgt3")
+    assert_whole(members)
 
     for member in members:
         member.power_off()

@@ -1,24 +1,25 @@
-"""etc/playbook.yml, run by Ansible over SSH on three booted machines, which install the package and really reboot.
+"""etc/playbook.yml and reboot-in-turn, run over SSH on three booted machines, which install the package and reboot.
 Confluent is the stand-in of test_enable_following.py."""
 
 import glob
 import json
 import os
+import pathlib
 import re
-import shutil
+import signal
 import subprocess
 
 import pytest
 
 from harness.base.paths import TOP
 from harness.base.process import Process
-from harness.base.required import missing
 from harness.base.wait import wait_until
 from harness.deployment.installer import together
 from harness.machines.booted_trio import make_servers  # noqa: F401 (a fixture)
 from harness.machines.machine import RELEASE, of_the_release, package
-from harness.machines.playbook import PLAY
+from harness.machines.playbook import PLAY, each_ansible, find_ansible  # noqa: F401 (a fixture)
 from harness.machines.standin_machine import HOME, Server, make_follower
+from harness.manual.pages import blocks
 
 pytestmark = pytest.mark.slow
 
@@ -39,10 +40,8 @@ ssh_args = -F /dev/null -o ControlMaster=auto -o ControlPersist=20s -o ServerAli
 class Controller:
     """A further host of the servers' network, which runs Ansible."""
 
-    def __init__(self, servers):
-        if not shutil.which("ansible-playbook"):
-            missing("ansible-core is not installed")
-        self.servers, self.folder = servers, servers.folder
+    def __init__(self, servers, ansible=None):
+        self.servers, self.folder, self.ansible = servers, servers.folder, ansible
         self.output, self.drained = "", []
         self.host = servers.wire.host("admin")
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", f"{self.folder}/key"], check=True)
@@ -86,7 +85,7 @@ class Controller:
     def start(self, *arguments):
         environment = {"PATH": os.environ["PATH"], "HOME": self.folder, "LANG": "C.UTF-8",
                        "ANSIBLE_CONFIG": f"{self.folder}/ansible.cfg"}
-        return Process("ansible", [*self.host.enter, "ansible-playbook", "-v", f"{ETC}/playbook.yml", *arguments],
+        return Process("ansible", [*self.host.enter, self.ansible, "-v", f"{ETC}/playbook.yml", *arguments],
                        env=environment)
 
     def install(self, **variables):
@@ -112,9 +111,23 @@ class Controller:
             ansible.kill()
             print("\n".join(line[:600] for line in ansible.text.splitlines()))
         assert ansible.popen.returncode == status and '\\"token\\"' not in ansible.text
+        assert status or "fatal: " not in ansible.text
         self.output = ansible.text
         changes = re.findall(r"^(mgt\d) +: ok=\d+ +changed=(\d+)", ansible.text, re.MULTILINE)
         return {name: int(count) for name, count in changes}, rebooted
+
+    def start_script(self):
+        """Types the lines of the page, with the controller's key and addresses."""
+        hosts = "".join(f"Host {name}\nHostName {self.servers.hosts[name].ip}\n" for name in NAMES)
+        folder = pathlib.Path(self.folder)
+        (folder / "ssh_config").write_text(f"IdentityFile {folder}/key\nStrictHostKeyChecking accept-new\n"
+                                           f"UserKnownHostsFile {folder}/known_hosts\n{hosts}")
+        for program in ("ssh", "scp"):
+            (folder / program).write_text(f'#!/bin/sh\nexec /usr/bin/{program} -F {folder}/ssh_config "$@"\n')
+            (folder / program).chmod(0o755)
+        ((copy, run),) = blocks("Reboot all servers in turn")
+        return Process("script", [*self.host.enter, "bash", "-ec", f"{copy}; exec {run}"], cwd=self.folder,
+                       env={"PATH": f"{folder}:{os.environ['PATH']}", "HOME": self.folder})
 
     def processes(self):
         return [machine.process for machine in self.servers.machines.values()]
@@ -130,8 +143,8 @@ def expect_collective(machines):
 
 
 @pytest.mark.takes(130)
-def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers):
-    controller, machines = Controller(servers), servers.machines
+def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers, ansible):
+    controller, machines = Controller(servers, ansible), servers.machines
     for name in NAMES:
         machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
     together(lambda name: controller.prepare(name, ["n1", "n2"] if name == "mgt1" else []), NAMES)
@@ -157,9 +170,9 @@ def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers):
 
 
 @pytest.mark.takes(200)
-def test_the_playbook_takes_a_site_as_its_administrator_has_left_it(servers):
+def test_the_playbook_takes_a_site_as_its_administrator_has_left_it(servers, ansible):
     """mgt2 is fed. mgt3 has no confluent, and was invited with -n."""
-    controller, machines = Controller(servers), servers.machines
+    controller, machines = Controller(servers, ansible), servers.machines
     for name in NAMES:
         machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
     controller.prepare("mgt1", ["n1", "n2"])
@@ -198,6 +211,38 @@ def test_the_playbook_takes_a_site_as_its_administrator_has_left_it(servers):
     assert (shown["active"], shown["draining"], shown["nonvoting"]) == (["mgt3"], ["mgt2"], ["mgt3"])
 
 
+@pytest.mark.takes(90)
+def test_the_packaged_script_reboots_in_turn_and_leaves_no_command_behind(servers):
+    controller = Controller(servers)
+    machines = servers.machines
+    for name in NAMES:
+        machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
+    together(lambda name: controller.start_ssh(name).install(), NAMES)
+    for name in NAMES[1:]:
+        token = machines["mgt1"].run("collective", "invite", name)
+        machines[name].run("collective", "join", "mgt1", "-i", "-", stdin=token)
+    machines["mgt1"].shell("collective status --wait; collective pause")
+
+    script = controller.start_script()
+    try:
+        wait_until(lambda: "cannot yet be stopped" in script.text, "the drain to wait")
+        script.expected_exit = True
+        script.popen.send_signal(signal.SIGTERM)
+        wait_until(lambda: not script.running, "the script to end")
+        wait_until(lambda: machines["mgt1"].ask("pgrep", "-x", "collective")[0] == 1, "the drain to end")
+        machines["mgt1"].shell("collective resume; collective status --wait")
+
+        script, rebooted = controller.start_script(), []
+        while script.running:
+            controller.restart_rebooted(rebooted)
+            wait_until(lambda: not all(p.running for p in (script, *controller.processes())), "the end, or a reboot")
+    finally:
+        script.kill()
+        print(script.text)
+    assert (script.popen.returncode, rebooted) == (0, NAMES)
+    machines["mgt1"].run("collective", "status", "--wait")
+
+
 def copies_of_the_rpm(folder, platform):
     """Returns the paths of an unsigned RPM of the release, of one signed with a throw-away key, and of that key."""
     original, = glob.glob(f"{RELEASE}/*.{platform}.*.rpm")
@@ -229,7 +274,7 @@ def provide_requirements(server, rpm):
     ("dnf", "el9", "is not signed"), ("zypper", "sles15", "Signature verification failed")])
 def test_the_rpm_is_installed_by_the_package_manager_which_checks_its_signature(servers, manager, platform, refusal):
     """The machine is a Debian with dnf and zypper, so the test names the manager."""
-    controller = Controller(servers)
+    controller = Controller(servers, find_ansible())
     servers.switch_on("mgt1")
     server = controller.start_ssh("mgt1")
     provide_requirements(server, of_the_release(server, f"*.{platform}.*.rpm"))

@@ -111,12 +111,14 @@ class Deployer(Plugged):
         """The folder of this host in which the server finds the shared files."""
         return self.room.shared
 
-    def initialize(self):
+    def furnish(self):
+        """What the site's installation of the OS provides."""
         self.shell("for n in 1 2 3 4 5 6; do echo 10.1.0.10$n n$n; done >>/etc/hosts; mkdir -p /etc/ssh\n"
                    "mkdir -p /etc/keepalived /etc/httpd/conf.d\n"
-                   "for d in share/collective libexec/keepalived; do\n"
-                   "[ -e /usr/$d ] || ln -s /usr/local/$d /usr/$d; done\n"
                    "ssh-keygen -q -t ed25519 -N '' -f ~root/.ssh/id_ed25519")
+
+    def initialize(self):
+        self.furnish()
         self.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
 
     def holds(self, address):

@@ -69,6 +69,7 @@ dpkg --install --force-depends /srv/built/*.deb
 INSTALL_BUILD = """
 cd /srv/built; find . ! -type d | tar -c -T - | tar -x -C /
 [ -e /usr/bin/collective ] || ln -s /$(find * -path '*/bin/collective' -type f) /usr/bin
+for d in share/collective libexec/keepalived; do [ -e /usr/$d ] || ln -s /usr/local/$d /usr/$d; done
 systemd-sysusers; systemd-tmpfiles --create collective.conf
 systemctl daemon-reload; systemctl enable --now collectived
 """
@@ -87,6 +88,15 @@ with socket.socket(socket.AF_UNIX) as test:
 sys.stdout.write(out)
 sys.stderr.write(err)
 sys.exit(status)
+"""
+# Archives are binary, and SSH above carries only text. Confluent and the nodes need the real one.
+SSH_WITH_BACKUP = """#!/bin/sh
+case "$1 $2" in
+"-n backup") shift 2; cd /srv/backup && exec sh -c "$*" </dev/null ;;
+"backup "*) shift; cd /srv/backup && exec sh -c "$*" ;;
+mgt*) exec /usr/local/bin/ssh-member "$@" ;;
+*) exec /usr/bin/ssh "$@" ;;
+esac
 """
 
 
@@ -113,6 +123,7 @@ class Server(Machine):
         for path, text in {
                 **files,
                 "etc/machine-id": "",
+                "etc/cron.d/.placeholder": "",
                 "etc/hosts": "127.0.0.1 localhost\n" + hosts,
                 "etc/resolv.conf": "nameserver 127.0.0.1\n",
                 "root/.profile": ""}.items():
@@ -121,7 +132,13 @@ class Server(Machine):
                 (root / path).write_text(text)
         # Confluent takes its interfaces from /sys, which is mounted before the machine enters its network.
         return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
-                [f"--directory={root}", *binds, f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock"])
+                [f"--directory={root}", *binds, f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock",
+                 f"--bind={self.room.folder}/backup:/srv/backup"])
+
+    def provide_ssh(self):
+        """Lets `ssh` reach the other members and the host `backup`."""
+        self.write("/usr/local/bin/ssh-member", SSH, "0755")
+        self.write("/usr/local/bin/ssh", SSH_WITH_BACKUP, "0755")
 
     def session(self, timeout=EVENTUALLY):
         """At the socket that commands use."""
@@ -180,6 +197,7 @@ class Room:
         self.folder, self.wire = tempfile.mkdtemp(prefix="co-"), Wire()
         self.servers, self.bmcs, self.serial = {}, [], None
         servers = self.servers
+        os.mkdir(f"{self.folder}/backup")
 
         class Ssh(socketserver.StreamRequestHandler):
             def handle(self):

@@ -17,8 +17,13 @@ def repeat(server, line):
     return wait_until(lambda: [server.type(line)], f"{server.name}# {line}", every=1)[0]
 
 
-def enable(server):
+def install(server):
+    """The agent is installed beside a running confluent, which goes on answering the commands."""
     server.shell("systemctl enable --now confluent")
     repeat(server, "nodelist")
     server.install_agent()
+
+
+def enable(server):
+    install(server)
     server.type("collective hardware enable --yes")

@@ -7,6 +7,8 @@ import textwrap
 from ..base.paths import TOP
 
 DOCS = os.path.join(TOP, "docs")
+# It stands for the last steps of "What a new server needs".
+REST_OF_THE_LIST = "(do the rest of the list)"
 
 
 def read_page(name):
