@@ -201,6 +201,9 @@ size_t plan_rehearse_space(struct plan *plan, const struct db *db, struct job *j
 
 	if (plan_make_unit(plan, db, job, &unit, &err) != WORK_UNIT)
 		return 0;
+	/* Emptying a value has to work in a full database. */
+	if (!plan_unit_stores(plan, &unit->view))
+		return 0;
 	for (size_t i = 0; i < unit->view.n_ops; i++) {
 		const struct plan_op *op = &unit->view.ops[i];
 

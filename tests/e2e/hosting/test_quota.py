@@ -93,6 +93,7 @@ def test_f101_a_full_database_has_room_for_failovers_joins_and_deletions(new_sit
     mgt3.start()
     site.settled([*members, site.add(mgt1, "mgt4")])
     mgt2.run("nodegroupremove old")
+    mgt2.run("nodeattrib n1-n2 info.note=")
     mgt2.run("nodeattrib n1-n15 -c info.note")
     mgt2.run("noderemove n16-n30")
     assert not site.etcd.alarms()
