@@ -1,19 +1,91 @@
-"""What grows with the database, on three members with the built-in etcd: a Markdown table with a column for each size.
+"""What grows with the database, on three members with the built-in etcd: two Markdown tables with a column for each size.
+
+The first has commands, alone and beside a loop that defines and removes a node, with the worst ratio first. Growth is
+the time for each node at one size, divided by that at the size before: 1 is linear. Slowdown is the time beside the
+loop, divided by the time alone. Both are the worst of all sizes. There is a group for each 40 nodes.
 
 Each node has four attributes of its own beside its groups and its number. A member that was away has missed three
 changes of an attribute of every node. The time of etcd is the processor time of all three."""
 
 import argparse
+import concurrent.futures
+import contextlib
+import itertools
 import sys
+import threading
 import time
 from typing import Iterator
 
 from common import (TIMEOUT, command, cpu_seconds, database, default_site, duration, header, longest_stall,
                     resident_mib, row, start, stop)
 from harness.etcd.own import Server
-from harness.site import Site
 
 ATTRIBUTES = "collective.manager=mgt1 collective.managercandidates=mgt1,mgt2 location.rack=r{n1/40} custom.owner=nobody"
+FILTERS = "location.rack=r1,location.rack=~^r2$,custom.owner=~x,custom.note=z,custom.*=~q,~^n7$"
+WOULD_CHANGE = 3  # the exit status of a dry run, if the dump has the node of the loop
+# Together they leave the database as it was, so that they can run again.
+COMMANDS = (
+    "nodelist compute",
+    "nodelist n1-n{nodes}",
+    f"nodelist {FILTERS}",
+    "nodeattrib n7 location.u=1",
+    "nodeattrib n7 -c location.u",
+    "nodeattrib compute location.rack",
+    "nodeattrib compute location.u=1",
+    "nodeattrib compute -c location.u",
+    "nodegroupattrib compute location.room=a",
+    "nodegroupattrib compute -c location.room",
+    "nodegroupdefine g[1-{groups}] noderange=location.rack=r7",
+    "nodegrouplist",
+    "nodegroupremove g[1-{groups}]",
+    "nodegrouprename compute batch",
+    "nodegrouprename batch compute",
+    "nodedefine m1-m{nodes} groups=compute",
+    "noderename m1-m{nodes} k{{n1}}",
+    "noderemove k1-k{nodes}",
+    "collective dump --skipkeys --force {folder}",
+    "collective restore {folder} --merge --dry-run",
+    "collective history --changes n7",
+    "collective show",
+    "collective plan mgt1",
+)
+
+
+@contextlib.contextmanager
+def churn(member: Server) -> Iterator[None]:
+    ended = threading.Event()
+
+    def loop() -> None:
+        while not ended.is_set():
+            command(member, "nodedefine churn")
+            command(member, "noderemove churn")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        looping = pool.submit(loop)
+        try:
+            yield
+        finally:
+            ended.set()
+        looping.result()
+
+
+def time_commands(member: Server, nodes: int) -> list[float]:
+    values = {"nodes": nodes, "groups": nodes // 40, "folder": member.path("dump")}
+    return [command(member, line.format(**values), (0, WOULD_CHANGE))[0] for line in COMMANDS]
+
+
+def print_ratios(sizes: list[int], alone: list[list[float]], beside: list[list[float]]) -> None:
+    """alone, beside: the results of time_commands() for each size."""
+    rows = []
+    for line, idle, busy in zip(COMMANDS, zip(*alone), zip(*beside)):
+        per_node = [seconds / nodes for seconds, nodes in zip(idle, sizes)]
+        growth = max((later / earlier for earlier, later in itertools.pairwise(per_node)), default=0)
+        slowdown = max(b / i for i, b in zip(idle, busy))
+        cells = [f"`{line.format(nodes='N', groups='G', folder='DIR')}`", f"{growth:.1f}", f"{slowdown:.1f}",
+                 *(f"{duration(i)}, {duration(b)}" for i, b in zip(idle, busy))]
+        rows.append((max(growth, slowdown), cells))
+    header("", "growth", "slowdown", *(f"{nodes:,} nodes: alone, beside the loop" for nodes in sizes))
+    for _, cells in sorted(rows, reverse=True):
+        row(*cells)
 
 
 def watch(member: Server) -> float:
@@ -25,8 +97,7 @@ def watch(member: Server) -> float:
         return time.perf_counter() - began
 
 
-def measure(site: Site, nodes: int) -> Iterator[tuple[str, str]]:
-    members = site.grown(3)
+def measure(members: list[Server], nodes: int) -> Iterator[tuple[str, str]]:
     first, away = members[0], members[2]
     stalls = []
 
@@ -60,13 +131,20 @@ def measure(site: Site, nodes: int) -> Iterator[tuple[str, str]]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("sizes", type=int, nargs="*", default=[2000, 20000, 200000], help="at least 280 nodes each")
-    sizes = parser.parse_args().sizes
+    sizes = sorted(parser.parse_args().sizes)
+    alone, beside = [], []
     rows: dict[str, list[str]] = {}
     for nodes in sizes:
         with default_site() as site:
-            for what, value in measure(site, nodes):
+            members = site.grown(3)
+            for what, value in measure(members, nodes):
                 print(f"{nodes} nodes: {what}: {value}", file=sys.stderr)
                 rows.setdefault(what, []).append(value)
+            alone.append(time_commands(members[0], nodes))
+            with churn(members[1]):
+                beside.append(time_commands(members[0], nodes))
+    print_ratios(sizes, alone, beside)
+    print()
     header("", *(f"{nodes:,} nodes" for nodes in sizes))
     for what, values in rows.items():
         row(what, *values)
