@@ -33,8 +33,7 @@ struct trail {
 	size_t earlier[HISTORY_LISTS]; /* items that the requests before the latest have added */
 	enum history_list objects;     /* that the first request has named */
 	usec_t ended;		       /* when its connection was closed */
-	struct loop_timer
-		*gap; /* frees it between two requests; NULL: it is in use, or has no connection */
+	struct loop_timer *gap;	       /* frees it; NULL: it is in use, or has no connection */
 	bool confluent;
 	bool has_verb;
 	bool only_clears;

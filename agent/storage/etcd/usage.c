@@ -69,8 +69,8 @@ static void usage_on_answer(const struct http_response *response, void *arg)
 			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_current_revision "),
 		.compacted =
 			(int64_t)usage_metric(metrics, "\netcd_debugging_mvcc_compact_revision ")};
-	/* A report lacks the writes that were still under way. */
-	if (response->rc < 0 || u->asked ||
+	/* A report lacks the last writes of a large change, which were still under way. */
+	if (response->rc < 0 || u->asked >= STEP_MIN ||
 		etcd_care_is_reserved(&u->space, u->written + u->compactor.wanted))
 		loop_timer_after(u->timer, SOON);
 	/* Under an alarm there are no pulses, so each new revision is a deletion. */
@@ -158,8 +158,8 @@ int etcd_usage_fits(struct etcd_usage *u, size_t bytes, size_t promised, struct 
 		"the change needs %.1f MiB in etcd, but only %.1f MiB of its quota of %" PRIu64
 		" MiB are free (a fifth is reserved for failovers), so nothing was written: set "
 		"large values on a group instead of its nodes, raise the quota, or discard old "
-		"values (collective etcdctl compact %" PRId64 ", which ends undo up to there)",
-		(double)bytes / MIB, (double)room / MIB, u->space.quota / MIB, u->space.revision);
+		"values (collective etcdctl compact REVISION, which ends undo up to there)",
+		(double)bytes / MIB, (double)room / MIB, u->space.quota / MIB);
 }
 
 void etcd_usage_deleting(struct etcd_usage *u)

@@ -3,8 +3,8 @@
  * that, because a compaction needs neither a lease nor a leader, and does no harm if it is repeated.
  *
  * Before version 3.6 only /metrics has the quota. It is read every 15 s, and whenever this member has written a 64th of the
- * quota; every second while this member writes, while writes are refused, and while etcd is down. If the endpoint does not
- * offer it, nothing is compacted or refused.
+ * quota; a second after such a reading, too; and every second while writes are refused or etcd is down. If the endpoint
+ * does not offer it, nothing is compacted or refused.
  */
 #ifndef ETCD_USAGE_H
 #define ETCD_USAGE_H

@@ -1,7 +1,6 @@
 #include "config.h"
 #include "write/writer.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -965,7 +964,9 @@ static void writer_job_measure(struct writer_job *job)
 		job->fits = true;
 		return;
 	}
-	assert(db);
+	job->blocked = !db;
+	if (!db)
+		return;
 	writer_job_set_deadline(job);
 	if (plan_measure(job->plan, db))
 		return;
