@@ -1,4 +1,4 @@
-"""What grows with the database, on three members with the built-in etcd: two Markdown tables with a column for each size.
+"""What grows with the database, on three members with the built-in etcd: two tables with a column for each size.
 
 The first has commands, alone and beside a loop that defines and removes a node, with the worst ratio first. Growth is
 the time for each node at one size, divided by that at the size before: 1 is linear. Slowdown is the time beside the

@@ -13,6 +13,7 @@
 #include "io/http.h"
 #include "io/loop.h"
 #include "model/db.h"
+#include "plan/plan_objects.h"
 
 /* ---- the world ---- */
 
@@ -215,6 +216,11 @@ bool plan_is_deferrable(const struct plan *plan)
 }
 
 char *plan_noderange(const struct plan *plan UNUSED, size_t max UNUSED, size_t *ret_n UNUSED)
+{
+	ck_abort();
+}
+
+char *plan_fold(const char *const *names UNUSED, size_t n UNUSED, size_t max UNUSED)
 {
 	ck_abort();
 }
