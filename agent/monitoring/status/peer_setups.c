@@ -17,6 +17,7 @@
 struct peer_setups {
 	json *hooks;	  /* {NAME:MEMBER,…}, with one of the members that have each hook */
 	char *keepalived; /* a member that runs it; NULL: none does */
+	bool any;	  /* another member is active */
 	bool roles;	  /* a member has the file */
 };
 
@@ -72,7 +73,8 @@ void peer_setups_update(struct peer_setups *s, const struct gather *g)
 {
 	json_free(s->hooks);
 	free(s->keepalived);
-	*s = (struct peer_setups){.hooks = json_new_object()};
+	*s = (struct peer_setups){.hooks = json_new_object(),
+		.any = roster_list(member_roster(g->member), ROSTER_ACTIVE, NULL, NULL, 0) > 1};
 	replica_each_below(
 		member_replica(g->member), KEY_STATUS, reading_on_record, &(struct reading){s, g});
 }
@@ -98,8 +100,10 @@ void peer_setups_gather(const struct peer_setups *s, struct gather *g)
 
 	if (own->hooks)
 		setups_gather_hooks(s, g);
-	/* A site without the file has nothing to compare, and nothing to write. */
-	if (!s->roles && text_eq(own->roles, SITE_NONE))
+	/* What nobody would compare is not written to etcd. */
+	if (!s->any)
+		own->hooks = NULL;
+	if (!s->any || (!s->roles && text_eq(own->roles, SITE_NONE)))
 		own->roles = NULL;
 	g->facts.depends.keepalived_peer = s->keepalived;
 }
