@@ -159,6 +159,7 @@ void inspect_start(struct inspection *in)
 	inspect_set_checksum(in->report, "stamp", "", start_stamp(in, uid));
 	if (json_equal(json_get(in->report, "stamp"), json_get(in->order, "stamp")))
 		return;
+	/* cppcheck-suppress getpwuidCalled ; this process has one thread */
 	user = getpwuid(uid);
 	status = user ? script_run(in, argv, user, &output) : -ENOENT;
 	json_set_bool(in->report, "rehearsed", true);
