@@ -103,7 +103,7 @@ def test_the_reboot_script_ends_early_and_leaves_only_a_sick_server_drained(new_
 
     def assert_ended(text, booted, draining):
         assert text in room.errors and room.booted == booted, room.errors
-        room.shell("collective status --wait --ignore draining,hook_refused,paused", "mgt1")
+        room.shell("collective status --wait --ignore draining,hook_missing,hook_refused,paused", "mgt1")
         assert mgt1.raw_show().get("draining", []) == draining
 
     def spoil(name):
@@ -132,7 +132,7 @@ def test_the_reboot_script_ends_early_and_leaves_only_a_sick_server_drained(new_
     # The same fault on another server is no excuse, and neither is it for the next run.
     spoil("mgt1")
     room.before_reboot = spoil
-    fault = "waiting: mgt2: 1 hook would not be run"
+    fault = "mgt2: 1 hook would not be run"
     room.shell(script, status=1, interrupt_at=[fault, "interrupt once more"])
     assert_ended("mgt2 stays drained", ["mgt2"] * 2, ["mgt2"])
     room.shell("reboot-in-turn mgt3 mgt1", status=1)
