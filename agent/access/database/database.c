@@ -260,7 +260,10 @@ static int database_fits(size_t bytes, size_t promised, struct err *why, void *a
 
 int database_check_space(struct database *d, size_t bytes, struct err *err)
 {
-	return d->writer ? database_fits(bytes, 0, err, d) : 0;
+	/* The refusal of a small change starts a compaction, which ends undo. A dry run must not cause that. */
+	if (!d->writer || etcd_care_is_small(etcd_usage_space(d->usage), bytes))
+		return 0;
+	return database_fits(bytes, 0, err, d);
 }
 
 static const struct db *database_db(void *arg)

@@ -193,6 +193,14 @@ int plan_rehearse(struct plan *plan, const struct db *db, struct job *job, struc
 	return rc < 0 ? rc : ops;
 }
 
+size_t plan_value_space(size_t key_len, size_t len, enum plan_protection protection)
+{
+	if (len == 0)
+		return 0;
+	/* An encrypted value is stored in base64. */
+	return PLAN_KEY_OVERHEAD + key_len + (protection == PLAN_SEAL ? len / 3 * 4 : len);
+}
+
 size_t plan_rehearse_space(struct plan *plan, const struct db *db, struct job *job)
 {
 	CLEANUP(unit_freep) struct unit *unit = NULL;
@@ -201,14 +209,11 @@ size_t plan_rehearse_space(struct plan *plan, const struct db *db, struct job *j
 
 	if (plan_make_unit(plan, db, job, &unit, &err) != WORK_UNIT)
 		return 0;
-	/* Emptying a value has to work in a full database. */
-	if (!plan_unit_stores(plan, &unit->view))
-		return 0;
 	for (size_t i = 0; i < unit->view.n_ops; i++) {
 		const struct plan_op *op = &unit->view.ops[i];
 
 		if (op->kind == PLAN_PUT)
-			space += strlen(op->key) + op->len + PLAN_KEY_OVERHEAD;
+			space += plan_value_space(strlen(op->key), op->len, op->protection);
 	}
 	return space;
 }

@@ -285,6 +285,8 @@ int plan_rehearse(struct plan *plan, const struct db *db, struct job *job, struc
 size_t plan_rehearse_space(struct plan *plan, const struct db *db, struct job *job);
 /* What etcd stores beside a key and its value, at least: the prefix, the revisions and the entry in a page. */
 #define PLAN_KEY_OVERHEAD 48
+/* The least space that etcd needs for the value. An empty one counts as 0, because emptying has to work in a full database. */
+size_t plan_value_space(size_t key_len, size_t len, enum plan_protection protection);
 /* Marks a job as failed; none of its units may be in flight. */
 void plan_fail(struct plan *plan, struct job *job, const char *why);
 /* Prepends "Bad Request - " to the error. Returns -EINVAL. */

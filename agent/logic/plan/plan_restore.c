@@ -208,8 +208,7 @@ static int restore_group(struct restoring *r, struct err *err)
 /* A rehearsal would not do: it fails for a node whose groups do not exist yet, and makes only the first unit of an object. */
 static size_t restore_space(const struct db *db, const struct backup_object *object, bool node)
 {
-	size_t each =
-		strlen(node ? KEY_NODES : KEY_GROUPS) + strlen(object->name) + PLAN_KEY_OVERHEAD;
+	const size_t prefix = strlen(node ? KEY_NODES : KEY_GROUPS) + strlen(object->name);
 	struct restoring r = {.db = db, .node = node};
 	size_t space = 0;
 
@@ -218,13 +217,14 @@ static size_t restore_space(const struct db *db, const struct backup_object *obj
 	r.exists = plan_find_object(db, node, object->name, &r.number);
 	/* A node's groups and number, or a group's noderange. */
 	if (!r.exists)
-		space = node ? 2 * each : each;
+		space = (node ? 2 : 1) * (prefix + PLAN_KEY_OVERHEAD);
 	for (size_t i = 0; i < object->n; i++) {
 		const struct backup_value *value = &object->values[i];
 
 		if (!value->keep && restore_differs(&r, value->name, value->text, value->len,
 					    value->protection))
-			space += each + strlen(value->name) + value->len;
+			space += plan_value_space(
+				prefix + strlen(value->name), value->len, value->protection);
 	}
 	return space;
 }

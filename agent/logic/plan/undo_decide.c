@@ -641,8 +641,9 @@ enum undo_action undo_decide(
 		const struct undo_edit *edit = &ret->at[i];
 
 		if (edit->to)
-			object->space += strlen(prefix) + strlen(edit->name) + strlen(edit->to) +
-					 PLAN_KEY_OVERHEAD;
+			object->space += plan_value_space(strlen(prefix) + strlen(edit->name),
+				strlen(edit->to),
+				undo_is_secret(edit->name) ? PLAN_SEAL : PLAN_CLEAR_TEXT);
 	}
 	return action;
 }

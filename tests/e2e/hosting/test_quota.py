@@ -114,6 +114,8 @@ def test_what_cannot_fit_is_refused_before_its_first_write(new_site, tmp_path) -
                    mgt1.on_nodes("nodedefine", "m1-m200", f"info.note={large}"),
                    mgt1.collective("restore", str(tmp_path), "--merge")):
         assert answer.rc and "needs 19.1 MiB in etcd" in answer.err, answer.err
+    # In clear, these would fit.
+    assert "needs 14.0 MiB in etcd" in mgt1.on_nodes("nodeattrib", "n1-n110", f"custom.nodesecret.a={large}").err
     assert repr(site.etcd.list(site.key("nodes/"))) == before
     collective(mgt1, "undo")
     # Values that the nodes have already need no space.
