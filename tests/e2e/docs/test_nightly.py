@@ -100,6 +100,7 @@ def test_the_archive_follows_links_and_is_read_back(new_site, tmp_path):
         pathlib.Path(link).parent.mkdir(exist_ok=True)
         os.symlink(target, link)
 
+    (etc / "confluent/web.pem").symlink_to(disk / "web.pem")
     nightly = cron_line(room)
     assert room.errors == ""
     (path,) = tmp_path.glob("backup/*.tar.gz")
@@ -107,7 +108,7 @@ def test_the_archive_follows_links_and_is_read_back(new_site, tmp_path):
         contents = {one.name: archive.extractfile(one).read() for one in archive if one.isfile()}
         assert {one.name: one.linkname for one in archive if one.issym()} == {str(k): v for k, v in kept.items()}
     for name in (etc / "confluent/ssh/ca", etc / "keepalived/keepalived.conf", etc / "httpd/conf.d/ssl.conf",
-                 disk / "web.pem", disk / "web.key", member.path("privkey.pem")):
+                 etc / "confluent/web.pem", disk / "web.pem", disk / "web.key", member.path("privkey.pem")):
         assert contents[str(name)] == pathlib.Path(name).read_bytes()
     assert not any("access_log" in name for name in contents)
 
