@@ -25,6 +25,7 @@
  *     ipxe, image              the profiles that have a boot.ipxe, and those that have a boot.img
  *     diskless                 {PROFILE:true,…} for those that install nothing
  *     named, floats            the addresses that the web server gives to nodes; keepalived moves one of them
+ *     unheld                   it gives them such an address, but no keepalived that runs here could take it
  *     rejected                 nodes accept the web server's certificate at none of its addresses
  *     problems                 {"ssh_key":"/etc/confluent/ssh/ca does not open …",…}
  *     listings                 {"public/os":{"alma9":"d51c0…",…},…}, without folders that have too many entries

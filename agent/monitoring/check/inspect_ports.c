@@ -309,6 +309,7 @@ void inspect_floating(struct inspection *in)
 		floats |= floating_has(&moved, named.at[i]);
 	}
 	json_set_bool(in->report, "floats", floats);
+	json_set_bool(in->report, "unheld", named.n && !(floats && floating_keepalived_runs()));
 	if (floats || !moved.for_nodes)
 		return;
 	for (size_t i = 0; i < moved.n; i++)

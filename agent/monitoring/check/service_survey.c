@@ -24,8 +24,8 @@
 /* For connecting, and for the transfer of the answer. */
 #define MARGIN (2 * USEC_PER_SEC)
 
-/* Each includes the one before: a node that boots by PXE needs the web server, too. */
-enum service { BOOT_BY_WEB, BOOT_BY_PXE, SERVICES };
+/* Each includes the one before. The web server suffices for an identity image; a boot from the network needs an offer, too. */
+enum service { BOOT_BY_WEB, BOOT_BY_OFFER, BOOT_BY_PXE, SERVICES };
 
 /* The findings that end a service. Causes come before their consequences. */
 static const struct {
@@ -38,6 +38,7 @@ static const struct {
 	{FINDING_SITE_UUID, BOOT_BY_WEB},
 	{FINDING_WEB_SERVER, BOOT_BY_WEB},
 	{FINDING_WEB_CERTIFICATE, BOOT_BY_WEB},
+	{FINDING_BOOT_PORTS, BOOT_BY_OFFER},
 	{FINDING_TFTP, BOOT_BY_PXE},
 };
 
@@ -45,6 +46,8 @@ struct server {
 	char *fault;	    /* a sentence; NULL: it was not asked, or has no fault */
 	enum service lacks; /* the first service that is not known to work */
 	bool known;	    /* it has been tested, so that this service is known not to work */
+	bool holds;	    /* its keepalived can take the floating addresses */
+	bool depends;	    /* its web server names an address that another member has to hold */
 };
 
 /* A node that a stopping member is a candidate of. */
@@ -77,10 +80,17 @@ struct service_survey {
 
 /* ---- asking the members ---- */
 
+static bool is_silenced(const struct check *check, const json *report, enum finding_id id)
+{
+	const char *own = check_env(check)->rt->conf->status.silence;
+
+	return findings_is_silenced(report_text(report, "silence"), finding_rows[id].id) ||
+	       findings_is_silenced(own, finding_rows[id].id);
+}
+
 static void server_take_report(
 	struct server *server, const struct check *check, const char *name, const json *report)
 {
-	const char *silence = check_env(check)->rt->conf->status.silence;
 	const char *details[FINDING_ROWS] = {NULL};
 	CLEANUP(findings_done) struct findings list = {0};
 
@@ -89,6 +99,9 @@ static void server_take_report(
 		server->fault = xasprintf("%s has no confluent that deploys nodes", name);
 		return;
 	}
+	server->holds = report_flag(report, "floats") && !report_flag(report, "unheld");
+	server->depends = report_flag(report, "unheld") &&
+			  !is_silenced(check, report, FINDING_KEEPALIVED_MISSING);
 	check_judge(check, report, true, details);
 	/* The certificate need not fit at an address that no node uses. */
 	if (!report_flag(report, "rejected"))
@@ -99,8 +112,7 @@ static void server_take_report(
 		if (!details[id])
 			continue;
 		/* The later faults may be its consequences. */
-		if (findings_is_silenced(report_text(report, "silence"), finding_rows[id].id) ||
-			findings_is_silenced(silence, finding_rows[id].id))
+		if (is_silenced(check, report, id))
 			break;
 		server->fault = xstrdup(findings_add(&list, id, name, 0, details[id])->text);
 		server->lacks = faults[i].service;
@@ -235,7 +247,7 @@ static void survey_visit(struct service_survey *s, uint32_t node)
 		return;
 	bitset_unite(&s->concerned, candidates);
 	s->nodes[s->n_nodes++] = (struct served_node){xstrdup(db_node_name(s->db, node)),
-		candidates, deployment_allows_pxe(s->db, node) ? BOOT_BY_PXE : BOOT_BY_WEB};
+		candidates, deployment_allows_pxe(s->db, node) ? BOOT_BY_PXE : BOOT_BY_OFFER};
 }
 
 static void survey_forget_nodes(struct service_survey *s)
@@ -279,6 +291,34 @@ static void survey_on_slice(void *arg)
 
 /* ---- the result ---- */
 
+/* If the last keepalived stops, the other members send their nodes to addresses that nobody holds. */
+static void survey_judge_addresses(
+	struct service_survey *s, const struct stopping_member *members, size_t n_members)
+{
+	bool lost = false;
+
+	for (const struct stopping_member *m = members; m < members + n_members; m++) {
+		const uint32_t i = survey_find(s, m->name);
+
+		if (i == s->n || !s->servers[i].holds)
+			continue;
+		if (stopping_stays(m))
+			return;
+		lost |= m->stops;
+	}
+	for (uint32_t i = 0; lost && i < s->n; i++) {
+		struct server *server = &s->servers[i];
+
+		if (!server->depends || server->lacks == BOOT_BY_WEB || bitset_has(&s->stopping, i))
+			continue;
+		free(server->fault);
+		server->fault = xasprintf("keepalived does not run on %s, so nobody would hold the "
+					  "address that its web server names",
+			s->names[i]);
+		server->lacks = BOOT_BY_WEB;
+	}
+}
+
 size_t service_survey_judge(struct service_survey *s, struct stopping_member *members,
 	size_t n_members, const char ***ret_nodes)
 {
@@ -287,6 +327,7 @@ size_t service_survey_judge(struct service_survey *s, struct stopping_member *me
 	const char **nodes = xcalloc(s->n_nodes + 1, sizeof(*nodes));
 	size_t n = 0;
 
+	survey_judge_addresses(s, members, n_members);
 	for (const struct stopping_member *m = members; m < members + n_members; m++) {
 		const uint32_t i = survey_find(s, m->name);
 

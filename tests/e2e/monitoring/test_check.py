@@ -279,6 +279,34 @@ def test_the_last_candidate_that_serves_a_node_is_not_stopped(dep):
 
 
 @pytest.mark.stand_in
+def test_the_last_server_that_offers_a_boot_or_holds_the_floating_addresses_is_not_stopped(stand_ins):
+    def refusal():
+        answer = json.loads(one.agent.collective("status", "--can-stop", "mgt3", "--json").out)
+        return "\n".join(reason["text"] for reason in answer["reasons"] if reason["id"] == "unserved")
+
+    def run_keepalived(server):
+        server.shell("echo $1 >/run/keepalived.pid", server.agent.process.pid)
+
+    one, two, three = stand_ins.servers
+    one.agent.run("nodedefine rack collective.managercandidates=mgt2,mgt3")
+    for server in (two, three):
+        server.shell(mount_configuration(server.agent, "10.88.0.1/24", script=HEALTH, named="10.88.0.1"))
+        server.shell("mount -n -t tmpfs none /run")
+    try:
+        run_keepalived(three)
+        assert "keepalived does not run on mgt2" in refusal()
+        run_keepalived(two)
+        wait_until(lambda: refusal() == "", "the stop to be allowed")
+        two.close(67)
+        assert "mgt2 is not listening for nodes on UDP port 67" in refusal()
+    finally:
+        for server in (two, three):
+            server.shell("umount -l /etc /run")
+        one.agent.run("noderemove rack")
+    wait_no_finding(one.agent, "keepalived_missing")
+
+
+@pytest.mark.stand_in
 def test_a_port_at_which_confluent_does_not_listen_is_named(stand_ins):
     one, _, three = stand_ins.servers
     three.close(4011)
