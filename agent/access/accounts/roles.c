@@ -17,6 +17,8 @@
 /* The accounts of BMCs. The built-in rules deny Operator their paths, and no others. */
 #define BMC_USERS "/configuration/management_controller/users/"
 #define OPERATOR  "Operator"
+/* A pattern that begins otherwise matches no path. */
+#define PATTERN_STARTS "/*?["
 /* Merge keys within merge keys. The limit also ends a cycle. */
 #define MERGES_MAX 4
 /* So many keys and patterns are checked for mistakes. Aliases can multiply them without bound. */
@@ -220,6 +222,14 @@ struct search {
 	bool denies;
 };
 
+static bool search_pattern(const struct search *s, const char *pattern)
+{
+	/* A denial counts even if it lacks its first slash. */
+	if (s->denies && *s->path == '/' && !strspn(pattern, PATTERN_STARTS))
+		return *pattern && roles_match(pattern, s->path + 1);
+	return strstr(pattern, s->naming) && roles_match(pattern, s->path);
+}
+
 /* True: the list of an operation has a pattern for the path. A malformed list allows nothing, and denies everything. */
 static bool search_list(const struct search *s, const yaml_node_t *list)
 {
@@ -229,7 +239,7 @@ static bool search_list(const struct search *s, const yaml_node_t *list)
 		/* Confluent takes each character of a string for a pattern. The stricter reading counts. */
 		const char *text = node_text(list);
 		bool by_character = strpbrk(text, text_eq(s->path, "/") ? "*?/" : "*") != NULL;
-		bool as_list = strstr(text, s->naming) && roles_match(text, s->path);
+		bool as_list = search_pattern(s, text);
 
 		return s->denies ? by_character || as_list : by_character && as_list;
 	}
@@ -239,8 +249,7 @@ static bool search_list(const struct search *s, const yaml_node_t *list)
 
 		if (!node_text(pattern) || node_is_null(pattern))
 			return s->denies;
-		if (strstr(node_text(pattern), s->naming) &&
-			roles_match(node_text(pattern), s->path))
+		if (search_pattern(s, node_text(pattern)))
 			return true;
 	}
 	return false;
@@ -254,6 +263,25 @@ static bool document_allows(yaml_document_t *doc, const char *role, const char *
 	const yaml_node_t *list = node_get(doc, entry, operation, 0);
 
 	return list && search_list(&s, list);
+}
+
+static bool document_has_role(yaml_document_t *doc, const char *role)
+{
+	return node_get(doc, document_section(doc, ALLOWED), role, 0) != NULL;
+}
+
+/* True: the name is the first of the keys, or may be a slip for it. The keys are what is left of section, role and operation. */
+static bool search_means(const struct search *s, const char *name, const char *const *keys)
+{
+	if (!name || text_eq(name, "<<"))
+		return false;
+	if (text_eq(name, keys[0]))
+		return true;
+	if (!keys[1])
+		return !roles_know_operation(name);
+	if (!keys[2])
+		return strcasecmp(name, keys[0]) == 0 && !document_has_role(s->doc, name);
+	return strncasecmp(name, "den", strlen("den")) == 0 && strcasestr(name, "role");
 }
 
 /* Follows the keys, which end with NULL, from the node to lists of denials. A key that appears twice counts both times. */
@@ -272,7 +300,8 @@ static bool search_denials(const struct search *s, const yaml_node_t *node, cons
 		const yaml_node_t *value = yaml_document_get_node(s->doc, pair->value);
 
 		if (value != last &&
-			text_eq(node_text(yaml_document_get_node(s->doc, pair->key)), keys[0]) &&
+			search_means(
+				s, node_text(yaml_document_get_node(s->doc, pair->key)), keys) &&
 			search_denials(s, value, keys + 1))
 			return true;
 	}
@@ -287,11 +316,6 @@ static bool document_denies(
 	const yaml_node_t *root = yaml_document_get_root_node(doc);
 
 	return root && search_denials(&s, root, keys);
-}
-
-static bool document_has_role(yaml_document_t *doc, const char *role)
-{
-	return node_get(doc, document_section(doc, ALLOWED), role, 0) != NULL;
 }
 
 /* ---- mistakes ---- */
@@ -407,7 +431,7 @@ static int check_operation(struct check *c, const yaml_node_t *key, const yaml_n
 
 	if (!roles_know_operation(node_text(key)))
 		return check_fail(c, key,
-			"is an unknown operation, and is ignored: use create, delete, retrieve, "
+			"is an unknown operation: use create, delete, retrieve, "
 			"start or update");
 	if (list->type == YAML_MAPPING_NODE || node_is_null(list))
 		return check_fail(
@@ -418,7 +442,7 @@ static int check_operation(struct check *c, const yaml_node_t *key, const yaml_n
 		item < list->data.sequence.items.top && c->checked++ < CHECKED_MAX; item++) {
 		const yaml_node_t *pattern = check_node(c, *item);
 
-		if (!node_text(pattern) || !strspn(node_text(pattern), "/*?["))
+		if (!node_text(pattern) || !strspn(node_text(pattern), PATTERN_STARTS))
 			return check_fail(
 				c, pattern, "matches no path: begin a pattern with / or *");
 		if (denies_commands && check_misses_noderange(c, list, node_text(pattern)))
@@ -442,7 +466,7 @@ static int check_role(struct check *c, const yaml_node_t *key, const yaml_node_t
 	if (denies && !document_has_role(&c->roles->site, role) &&
 		!document_has_role(&c->roles->builtin, role))
 		return check_fail(c, key,
-			"is an unknown role, and is ignored: use Operator, Monitor or one "
+			"is an unknown role: use Operator, Monitor or one "
 			"of " ALLOWED);
 	return check_entries(c, entry, check_operation, 0);
 }
@@ -451,8 +475,7 @@ static int check_section(struct check *c, const yaml_node_t *key, const yaml_nod
 {
 	c->section = node_text(key);
 	if (!text_eq(c->section, ALLOWED) && !text_eq(c->section, DENIED))
-		return check_fail(c, key,
-			"is an unknown section, and is ignored: use " ALLOWED " or " DENIED);
+		return check_fail(c, key, "is an unknown section: use " ALLOWED " or " DENIED);
 	if (section->type != YAML_MAPPING_NODE)
 		return check_fail(c, key, "has no roles, so confluent would not start");
 	return check_entries(c, section, check_role, 0);
