@@ -168,7 +168,9 @@ static int splitter_take_quoted(struct splitter *s)
 			return err_set(s->err, -EINVAL, "unbalanced quotation mark");
 		*s->to++ = *s->at;
 	}
-	s->at++;
+	/* YAML and SQL write a quotation mark like this, but a shell would drop both. */
+	if (*++s->at == quote)
+		return err_set(s->err, -EINVAL, "quotation mark within a value" USE_QUOTES);
 	return 0;
 }
 
@@ -177,7 +179,7 @@ static int splitter_take_escaped(struct splitter *s)
 	/* These are the characters that printf %q escapes. */
 	static const char special[] = BLANKS QUOTES "\\!#$&()*,;<=>?[]^`{|}~";
 
-	if (!s->at[1])
+	if (!s->at[1 + strspn(s->at + 1, BLANKS)])
 		return err_set(s->err, -EINVAL, "a backslash does not continue a line" USE_QUOTES);
 	if (!strchr(special, s->at[1]))
 		return err_set(s->err, -EINVAL, "the backslash would be dropped" USE_QUOTES);

@@ -366,6 +366,8 @@ static const struct {
 	{"bmcpass=it's\nlocation.u=4\nlocation.room=O'Hare\n", NULL, ": line 1: " WITHIN},
 	{"bmcpass=it's location.room=O'Hare\n", NULL, ": line 1: " WITHIN},
 	{"a=1\nb=\"x\"y\n", NULL, ": line 2: " WITHIN},
+	{"a='it''s'\n", NULL, ": line 1: " WITHIN},
+	{"a=x\\ \nb=2\n", NULL, ": line 1: a backslash does not continue a line" USE_QUOTES},
 	{"a=b=\"x\"\n", NULL, ": line 1: " WITHIN},
 	{"a=x\\\r\nb=2\n", NULL, ": line 1: a backslash does not continue a line" USE_QUOTES},
 	{"a=\"x\\\nb=2\"\n", NULL, ": line 1: unbalanced quotation mark"},
