@@ -220,6 +220,7 @@ def test_all_servers_are_lost(admin):
     assert "WARNING" not in out and "another" not in out
     for line in unpack:
         admin.type(line.replace("mgt1", "mgt2"))
+    admin.type("[root@mgt3]# " + quoted("collective hardware enable") + " <<<y")
     admin.sees("collective show --json", '"offline":["mgt3"]')
     admin.type(invite)
     admin.on_each(quoted("collective hardware enable") + " <<<y")
