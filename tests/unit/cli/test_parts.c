@@ -511,7 +511,8 @@ static const struct {
 } bad_yaml[] = {
 	{"nodes: [\n", "invalid YAML on line 2"},
 	{"a: &a [*a]\n", "aliases"},
-	{TEN_TIMES(TEN_TIMES("[")), "deep nesting"},
+	{"a: " TEN_TIMES(TEN_TIMES("[")), "deep nesting"},
+	{"[1]", "expected an object, found an array"},
 	{"? [a]\n: b\n", "a key is not a string"},
 	{"", "expected an object"},
 };
