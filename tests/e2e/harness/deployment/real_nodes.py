@@ -102,6 +102,8 @@ class Plugged(Server):
 
 
 class Deployer(Plugged):
+    web_server = "httpd"
+
     def software(self):
         files, binds = super().software()
         return (files | {"etc/apache2/apache2.conf": APACHE, "etc/systemd/system/httpd.service": HTTPD + WANTED},
@@ -119,7 +121,7 @@ class Deployer(Plugged):
 
     def initialize(self):
         self.furnish()
-        self.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
+        self.type(f"osdeploy initialize -u -s -a -t && systemctl enable --now {self.web_server}")
 
     def holds(self, address):
         return self.has_power and f" {address}/" in self.run("ip", "-o", "address")

@@ -60,8 +60,11 @@ class Head(Deployer):
         ip(self.host, f"address add 10.4.0.{number}/24 dev lan", f"address add fd01::{number}/64 dev lan nodad",
            f"route replace 10.3.0.0/24 via {ROUTER}")
         if self.name == "mgt3":
+            # The alias lets the tests and the manual call all web servers alike.
+            self.web_server = "nginx"
+            del files["etc/systemd/system/httpd.service"]
             files |= {"etc/nginx/nginx.conf": NGINX, "etc/nginx/conf.d/empty.conf": "",
-                      "etc/systemd/system/httpd.service": NGINX_UNIT + WANTED}
+                      "etc/systemd/system/nginx.service": NGINX_UNIT + WANTED + "Alias=httpd.service\n"}
         return files, binds
 
     def share(self):
