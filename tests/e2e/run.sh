@@ -14,6 +14,7 @@ fi
 # Each worker and each stand-in imports the harness. That is slow without byte code, and none may lie beside the source.
 if [ -n "${E2E_BYTECODE-}" ]; then
 	export PYTHONPYCACHEPREFIX="$E2E_BYTECODE"
+	unset PYTHONDONTWRITEBYTECODE
 else
 	export PYTHONDONTWRITEBYTECODE=1
 fi
