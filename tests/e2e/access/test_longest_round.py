@@ -75,6 +75,7 @@ OPERATIONS = {
     "resume": [{}],
     "history": [{"max": 1000000}],
     "undo": [Refused({"dry_run": True}), *too_long("revision")],
+    "history_range": each("noderange", "n1-n1000000", "n1-n1000000,~x"),
     "changes": each("noderange", "n1-n1000000", "n1-n1000000,~x", "n1-n200000," + filled("-a{}", 60000)),
     "hardware": [{}],
     "console_log": [{"node": "n1", "lines": 2 ** 31 - 1}, *too_long("node")],
