@@ -16,15 +16,13 @@ SHORT = Rule(always=2 * len(PROCESSORS) + 1, period=1.0, idle=0.15)
 # A slow test has up to five servers with an etcd each, and its load comes in bursts.
 SLOW = Rule(always=len(PROCESSORS) + 1, period=3.0, idle=0.25)
 LOOK = 0.05  # seconds between two looks for a free place
-NICE, IDLE = 1, 3  # columns of /proc/stat
 
 
 def _ticks():
-    """(spare, all) of the processors that the tests may use, since the machine has started. Time at a lowered priority
-    is spare, too: the compilers of `bootstrap check` take all that is left, but give way to a further test."""
+    """(idle, all) of the processors that the tests may use, since the machine has started."""
     with open("/proc/stat", encoding="ascii") as f:
         rows = [list(map(int, words[1:9])) for words in map(str.split, f) if words[0] in PROCESSORS]
-    return sum(row[NICE] + row[IDLE] for row in rows), sum(map(sum, rows))
+    return sum(row[3] for row in rows), sum(map(sum, rows))
 
 
 def _take_place(places):
