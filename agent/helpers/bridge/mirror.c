@@ -966,16 +966,13 @@ static void call_add(struct mirror *m, struct entry *e, struct change *c, json *
 }
 
 /* Returns how many nodes a call may have if it includes this one. After each call that creates or deletes nodes, confluent
- * indexes all its nodes again, so calls of a fixed size would take quadratic time. A call for an eighth of the site takes about
- * as long as that indexing. While nodes are armed, calls stay small, because a node's key has to wait for the call that is
- * under way. */
+ * indexes all its nodes again, so these calls are large. While nodes are armed, they stay small, because a node's key has to wait
+ * for the call that is under way. */
 static size_t call_limit(const struct mirror *m, const struct entry *e)
 {
-	size_t limit = MIRROR_CALL_MAX;
-
 	if ((!e->given || !e->wanted) && !mirror_has_armed(m))
-		limit = MAX(limit, m->tables[MIRROR_NODES].count / 8);
-	return MIN(limit, m->batch_max);
+		return m->batch_max;
+	return MIN(MIRROR_CALL_MAX, m->batch_max);
 }
 
 /* Fills the call with further nodes from the same queue that need the same step. */
@@ -1002,7 +999,6 @@ static void call_add_more(struct mirror *m, const struct change *first, json *su
 
 static void call_for_object(struct mirror *m, struct entry *e, struct change *c, json *args)
 {
-	bool create = e->area != MIRROR_NODES || e->failures > 0;
 	json *subjects;
 
 	json_add(args, json_new_null()); /* the tenant */
@@ -1010,12 +1006,12 @@ static void call_for_object(struct mirror *m, struct entry *e, struct change *c,
 	call_add(m, e, c, subjects);
 	if (e->area == MIRROR_NODES && e->failures == 0)
 		call_add_more(m, c, subjects);
-	/* With the flag that allows new nodes, confluent parses each name as a noderange, which is slow. So the flag is set
-	 * only if the call needs it. */
-	for (size_t i = 0; i < m->n_batch; i++)
-		create |= !m->batch[i]->given || text_eq(m->batch[i]->given, "{}");
-	if (c->step != STEP_DELETE)
-		json_add(args, c->step == STEP_SET ? json_new_bool(create) : TAKE(c->what));
+	if (c->step == STEP_CLEAR)
+		json_add(args, TAKE(c->what));
+	/* This is `autocreate`. Confluent refuses a new node only if it is false. If it is true, confluent parses each name as a
+	 * noderange, which takes twice as long as the rest of the call. Every name that the database accepts would pass. */
+	if (c->step == STEP_SET)
+		json_add(args, e->area == MIRROR_NODES ? json_new_null() : json_new_bool(true));
 }
 
 static void call_for_account(struct mirror *m, struct entry *e, struct change *c, json *args)

@@ -131,7 +131,7 @@ class Database:
     def _rpc_set_node_attributes(self, _, changes, create):
         changes = copy.deepcopy(changes)
         for node, entry in changes.items():
-            require(create or node in self.nodes, f"node {node} does not exist")
+            require(create is not False or node in self.nodes, f"node {node} does not exist")
             for group in entry.get("groups", ()):
                 require(group in self.data["nodegroups"], f"group {group} does not exist")
                 require(group not in ("expression", "cryptvalue"), f"group {group} is taken for a value")

@@ -57,9 +57,9 @@ static void model_set(json *area, const char *name, const json *attributes)
 static bool model_takes(const json *area, const json *entries, const json *create)
 {
 	const json *entry, *group;
-	bool creates = false;
+	bool flag;
+	const bool creates = !json_as_bool(create, &flag) || flag;
 
-	json_as_bool(create, &creates);
 	json_foreach (entry, entries) {
 		if (json_get(entry, POISON) || (!creates && !json_get(area, json_name(entry))))
 			return false;
@@ -703,9 +703,9 @@ static size_t next_call_size(bool applied)
 static const struct {
 	unsigned nodes;
 	size_t in_a_call;
-} rosters[] = {{500, 128}, {2400, 300}, {9000, 1024}};
+} rosters[] = {{500, 500}, {2400, 1024}};
 
-START_TEST(only_calls_that_create_or_delete_nodes_grow_with_the_site)
+START_TEST(only_calls_that_create_or_delete_nodes_are_large)
 {
 	const unsigned nodes = rosters[_i].nodes;
 
@@ -1166,8 +1166,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, the_view_fits_the_version);
 	tcase_add_test(tcase, a_change_does_not_wait_for_the_calls_after_a_load);
 	tcase_add_test(tcase, a_node_that_went_between_two_loads_is_deleted_by_a_call);
-	tcase_add_loop_test(tcase, only_calls_that_create_or_delete_nodes_grow_with_the_site, 0,
-		ARRAY_SIZE(rosters));
+	tcase_add_loop_test(
+		tcase, only_calls_that_create_or_delete_nodes_are_large, 0, ARRAY_SIZE(rosters));
 	tcase_add_test(tcase, calls_stay_short_while_a_node_is_deployed);
 	tcase_add_test(tcase, a_member_keeps_its_address);
 	tcase_add_test(tcase, a_user_loses_an_attribute);
