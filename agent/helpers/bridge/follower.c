@@ -25,6 +25,7 @@
 #define ASK_TIMEOUT  (60 * USEC_PER_SEC)
 #define ASK_AGAIN    (100 * USEC_PER_MSEC)
 #define CALL_PAUSE   (50 * USEC_PER_MSEC)
+#define CALL_CROWD   8 /* writes of confluent under way */
 #define PROBES	     3
 #define DATABASE_MAX ((size_t)2 << 30)
 #define LOAD_POLL    (200 * USEC_PER_MSEC)
@@ -204,15 +205,15 @@ static void follower_open_console(struct follower *f)
 
 /* ---- messages ---- */
 
-/* Calls pass answers, because a node's key must not wait behind the reports of hundreds of others. While confluent has writes
- * under way, a pause follows each call: the answers get their turn, and the changes of that time share the next call. */
+/* Calls pass answers, because a node's key must not wait behind the reports of hundreds of others. While answers wait or many
+ * writes are under way, a pause follows each call: the answers get their turn, and the changes of that time share the next call. */
 static bool follower_may_call(struct follower *f, usec_t now)
 {
 	usec_t at = f->called_at + CALL_PAUSE;
 
 	if (f->b->sm.state != BRIDGE_FOLLOWING || f->call)
 		return false;
-	if (now >= at || (!f->b->n_commits && !json_first(f->b->answers)))
+	if (now >= at || (f->b->n_commits < CALL_CROWD && !json_first(f->b->answers)))
 		return true;
 	loop_timer_at(f->pause, at);
 	return false;

@@ -91,8 +91,9 @@ struct writer {
 	usec_t bulk_ended;
 	size_t n_jobs, n_waiting;
 	struct loop_timer *turn;
-	usec_t gather_until; /* deferrable plans wait until then */
-	uint64_t filling;    /* number of the transaction that is being filled */
+	usec_t gather_until;  /* deferrable plans wait until then */
+	usec_t crowded_until; /* see writer_count_deferrable() */
+	uint64_t filling;     /* number of the transaction that is being filled */
 	struct writer_status counts;
 	bool freeing;
 };
@@ -102,7 +103,9 @@ struct writer {
 #define PLAN_TIMEOUT (20 * USEC_PER_SEC)
 #define CATCH_UP     (10 * USEC_PER_SEC)
 /* A bulk plan that comes this long after the last one is no part of a loop. */
-#define BULK_PAUSE (10 * USEC_PER_SEC)
+#define BULK_PAUSE  (10 * USEC_PER_SEC)
+#define CROWD_SHARE (USEC_PER_SEC / WRITER_CROWD_RATE)
+#define CROWD_BURST (WRITER_CROWD_BURST * CROWD_SHARE)
 
 /* ---- units as compares and operations ---- */
 
@@ -1061,12 +1064,22 @@ static struct writer_job *writer_next_job(struct writer *w, bool joins)
 	return NULL;
 }
 
+/* A leaky bucket: each deferrable plan adds its share of time, and rounds begin when that is a burst ahead of the clock. They end at
+ * most one burst after the crowd has gone. */
+static void writer_count_deferrable(struct writer *w, usec_t now)
+{
+	w->crowded_until =
+		usec_min(usec_max(w->crowded_until, now) + CROWD_SHARE, now + 2 * CROWD_BURST);
+}
+
 /* True: all plans that wait are to go on waiting, so that further ones can share their transaction. */
 static bool writer_gathers(const struct writer *w)
 {
+	const usec_t now = loop_now(w->config.loop);
 	const struct writer_job *job;
 
-	if (loop_now(w->config.loop) >= w->gather_until || w->n_waiting >= WRITER_BATCH_MAX)
+	if (now >= w->gather_until || w->crowded_until <= now + CROWD_BURST ||
+		w->n_waiting >= WRITER_BATCH_MAX)
 		return false;
 	list_foreach (job, &w->waiting, link) {
 		if (!plan_is_deferrable(job->plan))
@@ -1259,6 +1272,8 @@ struct writer_job *writer_submit(
 		loop_timer_new(config->loop, "writer deadline", writer_job_on_deadline, job);
 	job->resume = loop_timer_new(config->loop, "writer pause", writer_job_on_resume, job);
 	writer_job_set_deadline(job);
+	if (plan_is_deferrable(plan))
+		writer_count_deferrable(w, job->submitted);
 	job->bulk = plan_is_bulk(plan, config->db(config->arg));
 	list_add_tail(job->bulk ? &w->held : &w->waiting, &job->link);
 	w->n_waiting++;

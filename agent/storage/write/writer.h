@@ -31,9 +31,9 @@
  *
  * Plans take turns with one transaction each, and a plan has only a few under way, so a small plan does not wait for the
  * end of a large one. Plans for different nodes may share a transaction: many clients that change
- * one node each cost etcd little more than one client. Deferrable plans (plan_set_deferrable()) begin in rounds,
- * WRITER_GATHER apart, unless they fill a transaction or another plan comes. The writer works at most 5 ms per turn of the
- * loop.
+ * one node each cost etcd little more than one client. A crowd of deferrable plans (plan_set_deferrable()) begins in
+ * rounds, WRITER_GATHER apart, unless they fill a transaction or another plan comes. The writer works at most 5 ms per turn of
+ * the loop.
  *
  * Bulk plans (plan_is_bulk()) together get half of the slots and a quarter of the plans under way. One that follows another
  * begins only when the readers of the database have caught up with that one.
@@ -67,6 +67,9 @@ struct writer_job;
 #define WRITER_TOO_MANY "too many changes are pending: try again later"
 /* An installer waits a second for its key, which takes two rounds. */
 #define WRITER_GATHER (100 * USEC_PER_MSEC)
+/* Deferrable plans are a crowd if more than so many a second come, beyond a burst. Fewer would hardly share a transaction. */
+#define WRITER_CROWD_RATE  40
+#define WRITER_CROWD_BURST 20
 
 struct writer_config {
 	struct loop *loop;

@@ -72,18 +72,49 @@ static void wait_for_all(struct command *commands, size_t n)
 	}
 }
 
-START_TEST(deferrable_plans_wait_for_each_other_but_the_first_does_not)
+/* Writes as many deferrable plans as may come at once without waiting. */
+static void write_a_burst(void)
+{
+	struct command commands[WRITER_CROWD_BURST];
+
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		submit_deferrable(&commands[i], i);
+		ck_assert_uint_eq(plans_waiting(), 0);
+	}
+	wait_for_all(commands, ARRAY_SIZE(commands));
+}
+
+START_TEST(a_crowd_of_deferrable_plans_shares_a_transaction)
 {
 	struct command commands[SINGLES];
+	size_t before;
 
 	rig_begin();
+	write_a_burst();
+	before = rig.kv.txns;
 	for (size_t i = 0; i < SINGLES; i++) {
 		submit_deferrable(&commands[i], i);
-		ck_assert_uint_eq(plans_waiting(), i);
+		ck_assert_uint_eq(plans_waiting(), i + 1);
 	}
 	wait_for_all(commands, SINGLES);
-	ck_assert_uint_eq(rig.kv.txns, 2);
-	ck_assert_uint_eq(rig.kv.puts, SINGLES);
+	ck_assert_uint_eq(rig.kv.txns, before + 1);
+	fake_run_for(rig.loop, USEC_PER_SEC);
+	write_a_burst();
+	rig_end();
+}
+END_TEST
+
+START_TEST(deferrable_plans_below_the_rate_of_a_crowd_never_wait)
+{
+	rig_begin();
+	for (size_t i = 0; i < 3 * WRITER_CROWD_BURST; i++) {
+		struct command command;
+
+		submit_deferrable(&command, i);
+		ck_assert_uint_eq(plans_waiting(), 0);
+		wait_for_all(&command, 1);
+		fake_run_for(rig.loop, USEC_PER_SEC / WRITER_CROWD_RATE);
+	}
 	rig_end();
 }
 END_TEST
@@ -92,15 +123,19 @@ START_TEST(a_command_does_not_wait_for_a_round_and_takes_deferrable_plans_along)
 {
 	const struct toy_options options = {.prefix = "c", .n = 1, .value = "v"};
 	struct command commands[3];
+	size_t before;
 
 	rig_begin();
+	write_a_burst();
+	before = rig.kv.txns;
 	submit_deferrable(&commands[0], 0);
 	submit_deferrable(&commands[1], 1);
+	ck_assert_uint_eq(plans_waiting(), 2);
 	rig_submit(&commands[2], &options);
 	fake_run_for(rig.loop, USEC_PER_MSEC / 10);
 	ck_assert_uint_eq(plans_waiting(), 0);
 	wait_for_all(commands, ARRAY_SIZE(commands));
-	ck_assert_uint_eq(rig.kv.txns, 2);
+	ck_assert_uint_eq(rig.kv.txns, before + 1);
 	rig_end();
 }
 END_TEST
@@ -306,7 +341,8 @@ TCase *writer_shared_case(void)
 	TCase *tc = tcase_create("shared");
 
 	tcase_add_test(tc, plans_for_a_node_each_share_a_transaction);
-	tcase_add_test(tc, deferrable_plans_wait_for_each_other_but_the_first_does_not);
+	tcase_add_test(tc, a_crowd_of_deferrable_plans_shares_a_transaction);
+	tcase_add_test(tc, deferrable_plans_below_the_rate_of_a_crowd_never_wait);
 	tcase_add_test(tc, a_command_does_not_wait_for_a_round_and_takes_deferrable_plans_along);
 	tcase_add_test(tc, plans_that_compare_more_than_their_node_share_none);
 	tcase_add_test(tc, plans_for_one_node_share_none);
