@@ -208,12 +208,28 @@ static bool plan_group_advance(struct plan *plan, const struct db *db UNUSED)
 	return true;
 }
 
+/* The least space for a node's list of groups with this name in it. A group that does not exist yet can't be rehearsed. */
+static size_t plan_member_space(const char *node, const char *group)
+{
+	return plan_value_space(
+		strlen(KEY_NODES "/groups") + strlen(node), strlen(group), PLAN_CLEAR_TEXT);
+}
+
+static size_t plan_group_create_space(struct plan *plan, const struct db *db, struct job *job)
+{
+	if (job->group || !plan->new_group)
+		return plan_rehearse_space(plan, db, job);
+	return plan_member_space(job->object, plan->group);
+}
+
 static const struct plan_kind group_set_kind = {.done = "changed",
 	.work = plan_group_work,
 	.advance = plan_group_advance,
 	.space = plan_rehearse_space};
-static const struct plan_kind group_create_kind = {
-	.done = "created", .work = plan_group_work, .advance = plan_group_advance};
+static const struct plan_kind group_create_kind = {.done = "created",
+	.work = plan_group_work,
+	.advance = plan_group_advance,
+	.space = plan_group_create_space};
 
 /* ---- members ---- */
 
@@ -589,12 +605,27 @@ static bool plan_group_delete_advance(struct plan *plan, const struct db *db)
 	return true;
 }
 
+/* The members get their jobs only after the first write, so they count for that of the group. */
+static size_t plan_group_rename_space(struct plan *plan, const struct db *db, struct job *job)
+{
+	size_t space = plan_rehearse_space(plan, db, job);
+	uint32_t group, node;
+
+	if (!db_group_find(db, plan->group, &group))
+		return space;
+	bitset_foreach (node, db_group_members(db, group))
+		space += plan_member_space(db_node_name(db, node), plan->to);
+	return space;
+}
+
 static const struct plan_kind group_delete_kind = {.done = "deleted",
 	.deletes = true,
 	.work = plan_group_delete_work,
 	.advance = plan_group_delete_advance};
-static const struct plan_kind group_rename_kind = {
-	.done = "renamed", .work = plan_group_delete_work, .advance = plan_group_delete_advance};
+static const struct plan_kind group_rename_kind = {.done = "renamed",
+	.work = plan_group_delete_work,
+	.advance = plan_group_delete_advance,
+	.space = plan_group_rename_space};
 
 static int plan_group_delete_rehearse(struct plan *plan, const struct db *db, struct err *err)
 {

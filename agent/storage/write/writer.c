@@ -962,8 +962,8 @@ static void writer_job_measure(struct writer_job *job)
 	size_t done, all;
 
 	plan_progress(job->plan, &done, &all);
-	/* One node is changed completely or not at all anyway. */
-	if (all <= 1 || !config->fits) {
+	/* One node is changed completely or not at all anyway. A large group may get jobs for its members later. */
+	if ((all <= 1 && !job->bulk) || !config->fits) {
 		job->fits = true;
 		return;
 	}

@@ -204,6 +204,27 @@ START_TEST(a_deleted_group_is_listed_nowhere)
 }
 END_TEST
 
+START_TEST(the_members_count_for_the_space_of_a_new_name)
+{
+	WORLD(w, m);
+	const struct plan_change nodes = {"nodes", PLAN_TYPED, "rack1"};
+	CLEANUP(plan_freep) struct plan *plan = NULL;
+
+	make_group(&w, &m, "rack1");
+	make_nodes(&w, &m, "n100-n299", "rack1");
+	if (_i)
+		ck_assert_int_eq(
+			plan_new_group_rename(&plan, m.db, NULL, "rack1", "rack2", NULL), 0);
+	else
+		ck_assert_int_eq(
+			plan_new_group_create(&plan, m.db, NULL, "rack2", &nodes, 1, NULL), 0);
+	while (plan_measure(plan, m.db))
+		;
+	ck_assert_uint_ge(plan_space_needed(plan), 200 * strlen("nodes/n100/groups=rack2"));
+	ck_assert_uint_le(plan_space_needed(plan), 200 * 100);
+}
+END_TEST
+
 START_TEST(a_renamed_group_keeps_its_places)
 {
 	WORLD(w, m);
@@ -448,6 +469,7 @@ void add_group_cases(Suite *suite)
 	tcase_add_test(tc, a_group_with_members_gets_no_noderange);
 	tcase_add_test(tc, a_noderange_that_was_interrupted_is_completed);
 	tcase_add_test(tc, a_deleted_group_is_listed_nowhere);
+	tcase_add_loop_test(tc, the_members_count_for_the_space_of_a_new_name, 0, 2);
 	tcase_add_test(tc, a_renamed_group_keeps_its_places);
 	tcase_add_loop_test(tc, a_removal_that_was_interrupted_is_completed, 0, 6);
 	tcase_add_loop_test(tc, a_rename_that_was_interrupted_is_completed, 0, 6);
