@@ -5,19 +5,24 @@
  * An attribute filter tests all values of the attributes that match its name, which may hold '*'. A node
  * without any value is tested as if the value were empty. '=' and '=~' select a node when one value
  * matches, '!=' and '!~' when none does.
+ *
+ * A site may have a group for each value of an attribute, such as location.rack=r7. So that naming them all does not evaluate the
+ * attribute of every node for each, a comparison notes a digest of the node's value. The next ones skip nodes whose digest differs.
  */
 #include "config.h"
 
 #include <errno.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "noderange/noderange_eval.h"
 #include "noderange/noderange_progress.h"
 #include "noderange/regex.h"
 
-#define WORK_OF_A_VALUE 16 /* to find it; the unit is that of struct noderange_source.some_value */
+#define WORK_OF_A_VALUE	 16 /* to find it; the unit is that of struct noderange_source.some_value */
+#define WORK_OF_A_DIGEST 8
 
 struct filter {
 	const struct noderange_text *in; /* for errors, with the offset of the filter in it */
@@ -30,6 +35,11 @@ struct filter {
 	bool seen;     /* while a node is tested: there was a value that is not empty */
 	bool too_many; /* the regular expression has too many ways to match a value */
 	uint64_t spent;
+	uint8_t *digests; /* by node; NULL: this filter has no use for them */
+	uint8_t digest;	  /* of `value` */
+	/* While a node is tested: how many of its values were compared, and the digest of the last one. */
+	unsigned compared;
+	uint8_t last;
 };
 
 static void filter_done(struct filter *filter)
@@ -136,10 +146,19 @@ static int read_filter(struct filter *filter, const struct noderange_source *sou
 
 /* ---- testing ---- */
 
+/* It is never 0. A collision only costs a test. */
+static uint8_t digest_of(const char *value)
+{
+	return (uint8_t)(1 + hash_bytes(&(struct hash_key){}, value, strlen(value)) % UINT8_MAX);
+}
+
 static bool filter_passes(struct filter *filter, const char *value)
 {
 	int rc;
 
+	filter->compared++;
+	if (filter->digests)
+		filter->last = digest_of(value);
 	if (!filter->is_regex)
 		return strcmp(value, filter->value) == 0;
 	rc = regex_search(filter->regex, value, strlen(value), &filter->spent);
@@ -162,12 +181,20 @@ static bool filter_test(struct filter *filter, const struct noderange_source *so
 
 	if (!filter->name)
 		return filter_passes(filter, source->name(source->arg, node));
+	if (filter->digests && filter->digests[node] && filter->digests[node] != filter->digest) {
+		filter->spent += WORK_OF_A_DIGEST;
+		return filter->negated;
+	}
 	filter->seen = false;
+	filter->compared = 0;
 	filter->spent += WORK_OF_A_VALUE;
 	found = source->some_value(
 		source->arg, node, filter->name, test_value, filter, &filter->spent);
 	if (!found && !filter->seen)
 		found = filter_passes(filter, "");
+	/* The search ends at a match, so only without one is it known that the node has no other value. */
+	if (filter->digests && !found && filter->compared == 1)
+		filter->digests[node] = filter->last;
 	return found != filter->negated;
 }
 
@@ -207,6 +234,11 @@ static int filter_test_nodes(struct noderange_eval *eval, struct filter *filter,
 	if (rc < 0)
 		return rc;
 	tested->valid = true;
+	if (eval->source->progress && !filter->is_regex) {
+		filter->digests = noderange_progress_digests(
+			eval->source->progress, filter->name, eval->source->all->n * 64);
+		filter->digest = digest_of(filter->value);
+	}
 	bitset_foreach (node, nodes) {
 		bool passed = filter_test(filter, eval->source, node);
 

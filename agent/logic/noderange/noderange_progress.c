@@ -24,6 +24,9 @@ struct noderange_progress {
 	struct noderange_list filters;
 	struct noderange_tested *at; /* by number of the filter */
 	size_t n;
+	char *attribute; /* of the digests */
+	uint8_t *digests;
+	size_t n_digests;
 	uint64_t epoch, removals; /* of the source, in the first piece */
 	uint64_t spent;
 };
@@ -101,6 +104,8 @@ static void progress_forget(struct noderange_progress *progress)
 	}
 	free(TAKE(progress->at));
 	progress->n = 0;
+	free(TAKE(progress->attribute));
+	free(TAKE(progress->digests));
 }
 
 void noderange_progress_free(struct noderange_progress *progress)
@@ -151,6 +156,19 @@ struct noderange_tested *noderange_progress_of(
 		progress->at[progress->n++] = (struct noderange_tested){.valid = false};
 	}
 	return &progress->at[number];
+}
+
+uint8_t *noderange_progress_digests(
+	struct noderange_progress *progress, const char *attribute, size_t n)
+{
+	if (!text_eq(progress->attribute, attribute) || n > progress->n_digests) {
+		free(progress->attribute);
+		free(progress->digests);
+		progress->attribute = xstrdup(attribute);
+		progress->digests = xcalloc(n, sizeof(*progress->digests));
+		progress->n_digests = n;
+	}
+	return progress->digests;
 }
 
 bool noderange_progress_spend(struct noderange_progress *progress, uint64_t work)

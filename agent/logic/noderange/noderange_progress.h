@@ -58,6 +58,10 @@ noderange_frame_fn *noderange_frame_next(const struct noderange_progress *progre
  * NULL: there are too many. */
 struct noderange_tested *noderange_progress_of(
 	struct noderange_progress *progress, const char *filter);
+/* One byte for each of n nodes, in which filters on this attribute note what they have seen; 0 at first. The bytes are kept until
+ * another attribute is named, and the pointer is valid until the next call. */
+uint8_t *noderange_progress_digests(
+	struct noderange_progress *progress, const char *attribute, size_t n);
 /* Adds the work of a piece. Returns false if the limit for the whole evaluation is exceeded. */
 bool noderange_progress_spend(struct noderange_progress *progress, uint64_t work);
 

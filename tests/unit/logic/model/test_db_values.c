@@ -359,6 +359,53 @@ static unsigned evaluate_in_pieces(
 	}
 }
 
+START_TEST(groups_for_the_values_of_an_attribute_share_its_evaluation)
+{
+	CLEANUP(db_freep) struct db *db = costly(2000, 20);
+	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
+	unsigned one = evaluate_in_pieces(db, "info.note=x", false, &set);
+
+	for (unsigned i = 1; i <= 50; i++) {
+		CLEANUP(freep) char *group = xasprintf("groups/g%u/noderange", i);
+		CLEANUP(freep) char *filter = xasprintf("info.note=v%u", i);
+		CLEANUP(freep) char *note = xasprintf("nodes/n%u/info.note", i);
+
+		test_put(db, group, filter);
+		test_put(db, note, strchr(filter, 'v'));
+	}
+	ck_assert_uint_le(evaluate_in_pieces(db, "g1-g50", false, &set), 2 * one);
+	ck_assert_uint_eq(bitset_count(&set), 50);
+}
+END_TEST
+
+static const struct {
+	const char *noderange;
+	size_t nodes;
+} compared_twice[] = {
+	{"groups=none,groups=a", 1},
+	{"groups=none,groups=b", 1},
+	{"groups=a,-(groups=b)", 0},
+	{"custom.*=none,custom.*=1", 1},
+	{"custom.a=none,custom.b=2", 1},
+	{"custom.a=none,custom.a=", 9},
+	{"custom.a=none,custom.a!=1", 9},
+};
+
+START_TEST(an_earlier_comparison_changes_no_result)
+{
+	CLEANUP(db_freep) struct db *db = costly(10, 1);
+	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
+
+	test_put(db, "groups/a/noderange", "");
+	test_put(db, "groups/b/noderange", "");
+	test_put(db, "nodes/n1/groups", "a,b");
+	test_put(db, "nodes/n1/custom.a", "1");
+	test_put(db, "nodes/n1/custom.b", "2");
+	evaluate_in_pieces(db, compared_twice[_i].noderange, false, &set);
+	ck_assert_uint_eq(bitset_count(&set), compared_twice[_i].nodes);
+}
+END_TEST
+
 START_TEST(removals_do_not_prolong_an_evaluation)
 {
 	CLEANUP(db_freep) struct db *db = costly(2000, 20);
@@ -461,6 +508,9 @@ static Suite *values_suite(void)
 	tcase_add_test(tcase, a_filter_on_costly_expressions_is_refused);
 	tcase_add_test(tcase, a_filter_on_costly_expressions_is_evaluated_in_slices);
 	tcase_add_loop_test(tcase, removals_do_not_prolong_an_evaluation, 0, ARRAY_SIZE(disturbed));
+	tcase_add_test(tcase, groups_for_the_values_of_an_attribute_share_its_evaluation);
+	tcase_add_loop_test(
+		tcase, an_earlier_comparison_changes_no_result, 0, ARRAY_SIZE(compared_twice));
 	tcase_add_test(tcase, noderanges_fold_into_static_groups);
 	tcase_add_test(tcase, the_raw_keys_of_an_object_are_listed);
 	suite_add_tcase(suite, tcase);
