@@ -38,6 +38,7 @@
 /* A plan that the writer has, or that is about to be refused because there is none. */
 struct api_write {
 	struct list link;
+	struct database *database;
 	struct writer_job *job; /* NULL: it is about to be refused */
 	struct plan *plan;	/* NULL: the writer has it */
 	api_written_fn *done;
@@ -311,7 +312,13 @@ static void database_write_free(struct api_write *write)
 static void database_on_written(int rc, const char *why, struct plan *plan, void *arg)
 {
 	struct api_write *write = arg;
+	struct err obstacle = {""};
+	int64_t record_rev;
 
+	/* It has waited in vain. The changes that are not admitted yet would each wait as long again, a few at a time. */
+	if (rc == -EHOSTDOWN && write->database->writer &&
+		may_write(&record_rev, &obstacle, write->database) < 0)
+		admission_refuse(write->database->api.admission, obstacle.text);
 	write->done(rc, why, plan, write->arg);
 	database_write_free(write);
 }
@@ -367,6 +374,7 @@ static struct api_write *database_write(
 	struct database *d = arg;
 	struct api_write *write = xcalloc(1, sizeof(*write));
 
+	write->database = d;
 	write->done = done;
 	write->arg = done_arg;
 	list_add_tail(&d->writes, &write->link);

@@ -7,10 +7,12 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
+from harness.etcd.hosting import External
 from harness.member.agent import COMMAND, sanitized
 from harness.member.backup import collective
 from harness.member.users import make_members  # noqa: F401 (a fixture)
 from harness.member.wire import crowd
+from harness.network.httpproxy import HttpProxy
 
 MIB = 1 << 20
 ARRAY = b"[" + b"1," * 4000
@@ -76,3 +78,27 @@ def test_changes_beyond_the_memory_for_plans_wait_for_their_turn(members):
         for session in sessions:
             assert [list(frame) for frame in session.answer()] == [["databynode"]] * 20
     assert pending() == 0
+
+
+@pytest.mark.takes(15)
+def test_changes_that_wait_for_their_turn_are_refused_with_the_first_that_waits_in_vain(new_site):
+    """The member keeps its lease, but its cache falls behind. Those that have no plan yet never reach the writer."""
+    def break_watches(_, connection, __):
+        if connection.watch:
+            raise EOFError
+    world = new_site(etcd=External(), confluent=None)
+    world.net.kind = HttpProxy
+    mgt1, = world.collective(1)
+    mgt1.run("nodedefine n1-n20")
+    for proxy in mgt1.proxies:
+        proxy.on_answer = break_watches
+    world.etcd.put(world.key("nodes/n1/location.u"), "1")
+    wait_until(lambda: "stale" in mgt1.raw_show(True), "the cache to fall behind")
+    before = mgt1.raw_show(True)["counters"]["writes"]
+    with crowd(mgt1.socket, 600) as sessions:
+        for session in sessions:
+            session.send({"operation": "update", "path": "/noderange/n1-n20/attributes/changed",
+                          "parameters": {"location.u": "2"}})
+        for session in sessions:
+            assert "cache of the database is not current" in session.answer()[-1]["error"]
+    assert mgt1.raw_show(True)["counters"]["writes"] - before <= 512
