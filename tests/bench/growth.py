@@ -2,7 +2,8 @@
 
 The first has commands, alone and beside a loop that defines and removes a node, with the worst ratio first. Growth is
 the time for each node at one size, divided by that at the size before: 1 is linear. Slowdown is the time beside the
-loop, divided by the time alone. Both are the worst of all sizes. There is a group for each 40 nodes.
+loop, divided by the time alone. Both are the worst of all sizes. Each 40 nodes are a rack, whose
+group is defined by a filter.
 
 Each node has four attributes of its own beside its groups and its number. A member that was away has missed three
 changes of an attribute of every node. The time of etcd is the processor time of all three."""
@@ -28,6 +29,8 @@ COMMANDS = (
     "nodelist compute",
     "nodelist n1-n{nodes}",
     f"nodelist {FILTERS}",
+    "nodelist rack1-rack{groups}",
+    "nodeattrib compute",
     "nodeattrib n7 location.u=1",
     "nodeattrib n7 -c location.u",
     "nodeattrib compute location.rack",
@@ -37,7 +40,10 @@ COMMANDS = (
     "nodegroupattrib compute -c location.room",
     "nodegroupdefine g[1-{groups}] noderange=location.rack=r7",
     "nodegrouplist",
+    "nodegroupattrib g[1-{groups}] noderange",
     "nodegroupremove g[1-{groups}]",
+    "nodegroupdefine second nodes=compute",
+    "nodegroupremove second",
     "nodegrouprename compute batch",
     "nodegrouprename batch compute",
     "nodedefine m1-m{nodes} groups=compute",
@@ -47,6 +53,9 @@ COMMANDS = (
     "collective restore {folder} --merge --dry-run",
     "collective history --changes n7",
     "collective show",
+    "collective nodes",
+    "collective candidates compute",
+    "collective rebalance --dry-run",
     "collective plan mgt1",
 )
 
@@ -140,6 +149,8 @@ def main() -> None:
             for what, value in measure(members, nodes):
                 print(f"{nodes} nodes: {what}: {value}", file=sys.stderr)
                 rows.setdefault(what, []).append(value)
+            for rack in range(1, nodes // 40 + 1):
+                command(members[0], f"nodegroupdefine rack{rack} noderange=location.rack=r{rack}")
             alone.append(time_commands(members[0], nodes))
             with churn(members[1]):
                 beside.append(time_commands(members[0], nodes))
