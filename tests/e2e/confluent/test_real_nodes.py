@@ -131,5 +131,6 @@ def test_installations_finish_through_a_power_failure_with_keepalived(room):
     wait_until(lambda: mgt2.holds(floating(mgt2)), "the address to return", every=0.2)
     third.finish()
     assert_installed(mgt1, room.nodes)
-    settle(mgt1)
+    # The member that an earlier test adds has no keepalived.
+    repeat(mgt1, "collective status --wait --timeout 20 --ignore keepalived_missing")
     assert mgt3.run("pidof", "etcd") == etcd

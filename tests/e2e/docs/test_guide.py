@@ -99,8 +99,10 @@ def test_backups(reader):
 
 @pytest.mark.takes(20)
 def test_hooks_and_monitoring(reader):
-    reader.mgt1.write("/usr/local/sbin/my-nodes", "\n".join(blocks("Write a hook", "hooks.md")[0]) + "\n", "0755")
-    reader.block("hooks.md", "Write a hook", 1)
+    hook, install = blocks("Write a hook", "hooks.md")
+    for server in reader.room.servers.values():
+        server.write("/usr/local/sbin/my-nodes", "\n".join(hook) + "\n", "0755")
+        server.type("\n".join(install))
     reader.type("nodedefine n1 collective.manager=mgt1 collective.managercandidates=mgt1,mgt2")
     repeat(reader.mgt1, "grep -x n1 /run/my-nodes")
     assert "Collective is OK" in reader.block("monitoring.md", "At a terminal")

@@ -95,6 +95,10 @@ def test_the_playbook_reboots_all_servers_without_force(room, ansible):
 
     mgt1, mgt2, _ = room.servers.values()
     installing, rebooted = [room.nodes[0]], []
+    # The run with the other Ansible has spread the nodes.
+    mgt1.type("nodeattrib dark1-dark10,good1 collective.manager=mgt1")
+    mgt1.type("nodeattrib dead1-dead2,good2 collective.manager=mgt2")
+    wait_said(mgt1, "status", "mgt1: 10 of 11 consoles are not connected")
     mgt1.type("nodeattrib n2 collective.manager=mgt3 collective.managercandidates=mgt1,mgt3; nodedeploy n1 -n el -p")
     installing[0].begin(mgt2)
     installing[0].enter("post")
