@@ -60,7 +60,8 @@ check_refusals() {
 check_rpm() {
 	mkdir "$work/$1"
 	rpm2cpio "$release"/*."$1".*.rpm | (cd "$work/$1" && cpio -id --quiet)
-	rpm -qpR "$release"/*."$1".*.rpm | grep -vE "$2|^(/bin/sh|systemd|rtld\(|rpmlib\(|config\(collective\))" |
+	# On these systems one package provides both shells.
+	rpm -qpR "$release"/*."$1".*.rpm | grep -vE "$2|^(/bin/(ba)?sh|systemd|rtld\(|rpmlib\(|config\(collective\))" |
 		none "$1 requires"
 	rpm -qp --provides "$release"/*."$1".*.rpm | grep -v collective | none "$1 provides"
 	rpm -qp --queryformat '%{PREIN}\n' "$release"/*."$1".*.rpm | check_refusals "$1"
