@@ -56,6 +56,7 @@ struct servers {
 	struct list removed;
 	struct node **by_number;
 	size_t n_numbers;
+	struct db_cursor cursor;
 	struct bitset unread;
 	int64_t loaded; /* the first revision of this database that was seen */
 	/* What the meaning of a text depends on. */
@@ -273,7 +274,7 @@ static void servers_note_changes(struct servers *s, const struct db *db)
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
 	bool outdated = s->has_new_members || s->group_changes != db_group_changes(db);
 
-	if (db_touched(db, DB_READER_SERVERS, &touched) || !s->loaded) {
+	if (db_touched(db, &s->cursor, &touched, NULL) || !s->loaded) {
 		servers_forget_nodes(s);
 		bitset_copy(&touched, db_nodes(db));
 		/* The new database may be of an etcd that was restored, whose revisions begin lower. */

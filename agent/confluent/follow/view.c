@@ -53,7 +53,8 @@ struct view {
 	struct err trouble;
 	uint64_t sums[MIRROR_AREAS]; /* of the areas that are sent whole */
 	uint64_t accounts;	     /* their version */
-	bool begun, listing, alone, dropped;
+	struct db_cursor cursor;
+	bool listing, alone, dropped;
 	bool hurries;			    /* the node that is being sent is urgent */
 	struct deployment deployment;	    /* of that node */
 	bool unconfirmed;		    /* something was sent since the last `complete` */
@@ -398,7 +399,7 @@ static void view_update_substitutes(
 void view_update(struct view *v, const struct view_source *source)
 {
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
-	bool anew = db_touched(source->db, DB_READER_SUPPLY, &touched) || !v->begun ||
+	bool anew = db_touched(source->db, &v->cursor, &touched, NULL) ||
 		    v->alone != (source->alone != NULL) || v->dropped != source->dropped;
 	bool groups;
 
@@ -407,7 +408,7 @@ void view_update(struct view *v, const struct view_source *source)
 	db_touched_urgently(source->db, &v->urgent);
 	if (anew) {
 		view_forget_nodes(v);
-		v->begun = v->listing = true;
+		v->listing = true;
 		v->alone = source->alone;
 		v->dropped = source->dropped;
 		view_put(v, "begin", MIRROR_NODES, NULL, NULL);

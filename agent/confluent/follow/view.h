@@ -35,7 +35,7 @@ struct view_source {
 /* send takes the message. */
 struct view *view_new(void (*send)(json *message, void *arg), void *arg);
 void view_free(struct view *view); /* NULL is fine */
-/* Takes note of what has changed in the source. It is the only user of db_touched() then. */
+/* Takes note of what has changed in the source. It is the only user of db_touched_urgently() and db_touched_groups(). */
 void view_update(struct view *view, const struct view_source *source);
 /* Sends some nodes. True: all was sent, and `complete`. Call view_update() first in each turn of the loop. */
 bool view_send(struct view *view, const struct view_source *source);

@@ -253,7 +253,6 @@ static void feed_nodes_look_at(
 /* The database is a new one, with other numbers. */
 static void feed_nodes_look_again(struct feed_nodes *nodes, const struct db *db)
 {
-	nodes->db = db;
 	bitset_reset(&nodes->others);
 	bitset_copy(&nodes->touched, db_nodes(db));
 	for (uint32_t i = 0; i < nodes->n_at; i++) {
@@ -267,7 +266,7 @@ bool feed_nodes_look(struct feed_nodes *nodes, const struct db *db, usec_t now, 
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
 	uint32_t number = 0;
 
-	if (db_touched(db, DB_READER_SUPPLY, &touched) || db != nodes->db)
+	if (db_touched(db, &nodes->cursor, &touched, NULL))
 		feed_nodes_look_again(nodes, db);
 	else
 		bitset_unite(&nodes->touched, &touched);
@@ -285,7 +284,7 @@ void feed_nodes_drop(struct feed_nodes *nodes)
 	free(nodes->member);
 	nodes->member = xstrdup(NO_MEMBER);
 	nodes->alone = false;
-	nodes->db = NULL;
+	nodes->cursor = (struct db_cursor){};
 }
 
 void feed_nodes_set_alone(struct feed_nodes *nodes, bool alone)
@@ -293,7 +292,7 @@ void feed_nodes_set_alone(struct feed_nodes *nodes, bool alone)
 	if (nodes->alone == alone)
 		return;
 	nodes->alone = alone;
-	nodes->db = NULL; /* all nodes are looked at again */
+	nodes->cursor = (struct db_cursor){}; /* all nodes are looked at again */
 }
 
 void feed_nodes_set_consoles(struct feed_nodes *nodes, bool consoles)

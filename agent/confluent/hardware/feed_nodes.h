@@ -25,6 +25,7 @@
 #include "base/list.h"
 #include "base/usec.h"
 #include "hardware/feed_values.h"
+#include "model/db.h"
 
 /* A member that loses a node needs less than this to delete it. */
 #define FEED_HANDOVER  (300 * USEC_PER_MSEC)
@@ -81,7 +82,7 @@ struct feed_nodes {
 	bool consoles;	   /* the program may open consoles */
 	bool alone;	   /* all nodes are this member's */
 
-	const struct db *db;   /* that was last looked at; compared only */
+	struct db_cursor cursor;
 	struct bitset touched; /* numbers of nodes to look at */
 	struct bitset others;  /* numbers of nodes that other members manage */
 	struct feed_node **at; /* by number */

@@ -367,6 +367,7 @@ static void db_node_set_groups(struct db *db, struct db_node *node, const char *
 		db_group_free_if_unused(db, before[i]);
 	}
 	free(before);
+	db_touch_node(db, node, NULL);
 	if (list) {
 		db_managed_node_changed(db, node, NULL);
 	} else if (node->object.exists) {
@@ -381,10 +382,11 @@ static void db_node_set_groups(struct db *db, struct db_node *node, const char *
 static void db_group_set_noderange(struct db *db, struct db_group *group, const char *noderange)
 {
 	struct db_object *object = &group->object;
-	bool existed = object->exists;
 
+	/* Before and after, because it has a number at only one of these times if it is created or deleted. */
+	db_touch_group(db, group, db->noderange_name);
 	if (!group->everything) {
-		if (existed)
+		if (object->exists)
 			bitset_remove(&db->leaving, object->number);
 		if (noderange && !object->exists && db_number_assign(db, &db->groups, object))
 			db->groups_epoch++;
@@ -397,8 +399,7 @@ static void db_group_set_noderange(struct db *db, struct db_group *group, const 
 		if (object->exists && group->leaving)
 			bitset_add(&db->leaving, object->number);
 	}
-	if (existed || object->exists)
-		bitset_add(&db->managed->groups, object->number);
+	db_touch_group(db, group, db->noderange_name);
 	db->group_changes++;
 	db_managed_group_changed(db, group, NULL);
 }
@@ -584,6 +585,7 @@ struct db *db_new(uint64_t seed)
 	db->key = (struct hash_key){seed, seed ^ 0x9e3779b97f4a7c15u};
 	db->order = xcalloc(1, sizeof(*db->order));
 	db->managed = xcalloc(1, sizeof(*db->managed));
+	db->touches = xcalloc(1, sizeof(*db->touches));
 	db->references = db_references_new();
 	db->groups_epoch = 1;
 	db->groups_name = db_name_use(db, "groups");
@@ -621,6 +623,7 @@ void db_free(struct db *db)
 	db_references_free(db->references);
 	db_order_free(db->order);
 	db_managed_free(db->managed);
+	db_touches_free(db->touches);
 	free(db);
 }
 
@@ -868,6 +871,7 @@ static void db_group_changed(struct db *db, struct db_group *group, const struct
 	const char *value, char **why)
 {
 	if (name != db->noderange_name) {
+		db_touch_group(db, group, name);
 		db_managed_group_changed(db, group, name);
 		return;
 	}
@@ -884,12 +888,14 @@ static void db_group_changed(struct db *db, struct db_group *group, const struct
 static void db_item_changed(struct db *db, const struct key_parts *parts, struct db_object *object,
 	const struct db_name *name, const char *value, char **why)
 {
-	if (parts->of_group)
+	if (parts->of_group) {
 		db_group_changed(db, db_group_of(object), name, value, why);
-	else if (name == db->groups_name)
+	} else if (name == db->groups_name) {
 		db_node_set_groups(db, db_node_of(object), value, why);
-	else
+	} else {
+		db_touch_node(db, db_node_of(object), name);
 		db_managed_node_changed(db, db_node_of(object), name);
+	}
 	db_references_changed(db, parts->of_group, object);
 }
 

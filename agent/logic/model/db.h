@@ -48,7 +48,8 @@
 
 struct db;
 
-/* seed: random, so that nobody can choose names that collide in its hash tables. */
+/* seed: random, so that nobody can choose names that collide in its hash tables, and so that a struct db_cursor can tell
+ * this database from the one before. */
 struct db *db_new(uint64_t seed);
 void db_free(struct db *db); /* NULL is fine; any thread may call it once nothing else uses db */
 DEFINE_CLEANUP(struct db *, db_free)
@@ -195,11 +196,20 @@ void db_managed_each(const struct db *db, db_managed_fn *fn, void *arg);
  * True: it is the first call for this database, and *ret has all its nodes. There is one such set,
  * so only one module may ask. */
 bool db_managed_changed(const struct db *db, struct bitset *ret);
-/* The same for the nodes that were created or deleted, or of which any attribute may have changed, inherited ones
- * included. Each reader has a set of its own. */
-enum db_reader { DB_READER_SUPPLY, DB_READER_SERVERS, DB_READERS };
-bool db_touched(const struct db *db, enum db_reader reader, struct bitset *ret);
-/* Adds to *set those of them whose own manager, API key or deployment.* has changed since the last call. */
+
+/* ---- following the changes ---- */
+
+/* How far one reader has followed a database. It begins as zeros. */
+struct db_cursor {
+	uint64_t seed, stamp;
+};
+
+/* Adds to the sets the numbers of the nodes and groups that were created or deleted, or of which any attribute may have changed,
+ * inherited ones included, since the last call with this cursor. groups may be NULL. True: it is the first call for this
+ * database, and the sets have got all that exist. */
+bool db_touched(
+	const struct db *db, struct db_cursor *cursor, struct bitset *nodes, struct bitset *groups);
+/* Adds to *set the nodes whose own manager, API key or deployment.* has changed since the last call. */
 void db_touched_urgently(const struct db *db, struct bitset *set);
 /* Adds to *set the numbers of the groups that were created or deleted, or whose `noderange` key has changed, since the last
  * call. There is one such set, so only one module may ask. */

@@ -19,10 +19,6 @@ void db_managed_node_changed(struct db *db, const struct db_node *node, const st
 {
 	if (!node->object.exists)
 		return;
-	bitset_add(&db->managed->touched, node->object.number);
-	if (name && (name == db->manager_name || text_starts(name->text, "deployment.") ||
-			    text_eq(name->text, "crypted.selfapikey")))
-		bitset_add(&db->managed->urgent, node->object.number);
 	if (!name || name == db->manager_name ||
 		bitset_has(&db->managed->depending, node->object.number))
 		bitset_add(&db->managed->dirty, node->object.number);
@@ -33,7 +29,6 @@ void db_managed_group_changed(
 {
 	CLEANUP(bitset_done) struct bitset depending = BITSET_INIT;
 
-	bitset_unite(&db->managed->touched, &group->members);
 	if (!name || name == db->manager_name) {
 		bitset_unite(&db->managed->dirty, &group->members);
 	} else if (!bitset_empty(&db->managed->depending)) {
@@ -113,7 +108,6 @@ void db_managed_node_gone(struct db *db, struct db_node *node)
 {
 	manager_remove_node(db->managed, node);
 	bitset_add(&db->managed->changed, node->object.number);
-	bitset_add(&db->managed->touched, node->object.number);
 	bitset_remove(&db->managed->dirty, node->object.number);
 	bitset_remove(&db->managed->depending, node->object.number);
 }
@@ -240,33 +234,6 @@ bool db_managed_changed(const struct db *db, struct bitset *ret)
 	return first;
 }
 
-bool db_touched(const struct db *db, enum db_reader reader, struct bitset *ret)
-{
-	struct db_managed *managed = db->managed;
-	bool first = !managed->touched_asked[reader];
-
-	for (int i = 0; i < DB_READERS; i++)
-		bitset_unite(&managed->unread[i], &managed->touched);
-	bitset_done(&managed->touched);
-	bitset_done(ret);
-	*ret = managed->unread[reader];
-	managed->unread[reader] = (struct bitset)BITSET_INIT;
-	managed->touched_asked[reader] = true;
-	return first;
-}
-
-void db_touched_urgently(const struct db *db, struct bitset *set)
-{
-	bitset_unite(set, &db->managed->urgent);
-	bitset_reset(&db->managed->urgent);
-}
-
-void db_touched_groups(const struct db *db, struct bitset *set)
-{
-	bitset_unite(set, &db->managed->groups);
-	bitset_reset(&db->managed->groups);
-}
-
 void db_managed_free(struct db_managed *managed)
 {
 	struct table_link *link;
@@ -280,11 +247,6 @@ void db_managed_free(struct db_managed *managed)
 	bitset_done(&managed->dirty);
 	bitset_done(&managed->depending);
 	bitset_done(&managed->changed);
-	bitset_done(&managed->touched);
-	for (int i = 0; i < DB_READERS; i++)
-		bitset_done(&managed->unread[i]);
-	bitset_done(&managed->urgent);
-	bitset_done(&managed->groups);
 	bitset_done(&managed->found);
 	free(managed->indexes);
 	free(managed);

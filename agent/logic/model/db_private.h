@@ -6,6 +6,7 @@
  *     db_value.c      values of attributes: own, inherited, all of them; expressions
  *     db_noderange.c  the database as a source of noderanges
  *     db_managed.c    the index by collective.manager
+ *     db_touched.c    which nodes and groups have changed, for readers that follow
  *     db_references.c the index by the names and addresses in values
  *
  * A node or group is an object: a name, and one item for each of its keys, sorted by name. It is
@@ -112,16 +113,25 @@ struct db_managed {
 	struct bitset dirty; /* nodes whose manager has to be determined again */
 	struct bitset
 		depending; /* nodes whose manager is an expression, and so may depend on any attribute */
-	struct bitset changed;		  /* for db_managed_changed() */
-	bool asked;			  /* db_managed_changed() was called */
-	struct bitset touched;		  /* since the last db_touched() */
-	struct bitset unread[DB_READERS]; /* touched before that */
-	bool touched_asked[DB_READERS];
-	struct bitset urgent; /* for db_touched_urgently() */
-	struct bitset groups; /* for db_touched_groups() */
-	struct bitset found;  /* what db_managed_by() returned */
-	uint32_t *indexes;    /* of each node that has a manager, in the nodes of that manager */
+	struct bitset changed; /* for db_managed_changed() */
+	bool asked;	       /* db_managed_changed() was called */
+	struct bitset found;   /* what db_managed_by() returned */
+	uint32_t *indexes;     /* of each node that has a manager, in the nodes of that manager */
 	uint32_t n_indexes;
+};
+
+/* When the nodes, or the groups, were touched last. */
+struct db_stamps {
+	struct bitset fresh; /* touched since the last db_touched(), which gives them their stamp */
+	uint64_t *at;	     /* by number; 0: never */
+	uint32_t n;
+};
+
+struct db_touches {
+	struct db_stamps nodes, groups;
+	uint64_t stamp;		   /* the latest */
+	struct bitset urgent;	   /* for db_touched_urgently() */
+	struct bitset definitions; /* for db_touched_groups() */
 };
 
 struct db_order {
@@ -157,6 +167,7 @@ struct db {
 	uint64_t mark;
 	struct db_order *order;
 	struct db_managed *managed;
+	struct db_touches *touches;
 	struct db_references *references;
 };
 
@@ -215,6 +226,14 @@ void db_managed_group_changed(
 /* The node is being deleted. */
 void db_managed_node_gone(struct db *db, struct db_node *node);
 void db_managed_free(struct db_managed *managed);
+
+/* ---- db_touched.c ---- */
+
+/* This attribute of the node has changed; NULL: its groups have, or it is being deleted. */
+void db_touch_node(struct db *db, const struct db_node *node, const struct db_name *name);
+/* This key of the group has changed. One that is being deleted must still have its number. */
+void db_touch_group(struct db *db, const struct db_group *group, const struct db_name *name);
+void db_touches_free(struct db_touches *touches);
 
 /* ---- db_references.c ---- */
 

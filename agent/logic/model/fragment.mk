@@ -8,6 +8,7 @@ agent_libagent_a_SOURCES += \
 	%D%/db_read.c \
 	%D%/db_references.c %D%/db_references.h \
 	%D%/db_table.c %D%/db_table.h \
+	%D%/db_touched.c \
 	%D%/db_value.c \
 	%D%/deployment.c %D%/deployment.h \
 	%D%/keys.c %D%/keys.def %D%/keys.h \

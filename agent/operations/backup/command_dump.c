@@ -15,9 +15,9 @@
  * is the master key of a confluent that is fed, which the agent does not have.
  *
  * The happy path: the keys are encrypted with the password, on the worker thread. Then all objects are sent, in
- * slices of a few milliseconds and as fast as the client reads. The database may change meanwhile. So all objects
- * are compared with what was sent, and those that have changed are sent again, until a pass has found the revision
- * unchanged. What the client has then is the database at one revision.
+ * slices of a few milliseconds and as fast as the client reads. The database may change meanwhile. So further passes
+ * compare the objects that were touched since with what was sent, and send again those that differ, until none is left.
+ * What the client has then is the database at one revision.
  *
  * Failures: the command fails if the member has no quorum, or if its copy is not current and stops catching
  * up. "without_quorum" sends the copy as it is then: when etcd is lost for good or was emptied, nothing
@@ -80,6 +80,7 @@ struct sent {
 struct sent_list {
 	struct sent *at;
 	size_t n;
+	struct bitset pending; /* all others are in the database as they were sent */
 };
 
 /* The work of the worker thread: encrypting the keys. */
@@ -106,16 +107,13 @@ struct dump {
 	char *confluent_key;		  /* the "cryptkey" of its keys.json; secret */
 	char key_id[SEAL_KEY_ID_LEN + 1];
 	struct sent_list groups, nodes;
-	struct bitset group_set;   /* the numbers of all groups in group_db at group_revision */
-	struct bitset node_set;	   /* the same for options.nodes */
-	const struct db *group_db; /* to compare only: it may have been freed */
-	int64_t group_revision;
-	bool in_nodes;	       /* this pass has reached the nodes; false: it is at the groups */
-	uint32_t at;	       /* the next number */
-	int64_t pass_revision; /* when this pass began */
-	unsigned passes;       /* that have ended */
-	usec_t deadline;       /* set by the first of them */
-	json *large;	       /* an entry that is being sent in parts; NULL: none */
+	struct db_cursor cursor;
+	struct bitset chosen; /* the numbers of options.nodes */
+	bool in_nodes;	      /* this pass has reached the nodes; false: it is at the groups */
+	uint32_t at;	      /* the next number */
+	unsigned passes;      /* that have ended */
+	usec_t deadline;      /* set by the first of them */
+	json *large;	      /* an entry that is being sent in parts; NULL: none */
 	const char *large_name;
 	const json *part; /* the next one */
 };
@@ -321,6 +319,7 @@ static void dump_list_done(struct sent_list *list)
 	for (size_t i = 0; i < list->n; i++)
 		free(list->at[i].name);
 	free(list->at);
+	bitset_done(&list->pending);
 }
 
 static void dump_done(void *work)
@@ -333,8 +332,7 @@ static void dump_done(void *work)
 	confluent_keys_free(dump->confluent);
 	dump_list_done(&dump->groups);
 	dump_list_done(&dump->nodes);
-	bitset_done(&dump->group_set);
-	bitset_done(&dump->node_set);
+	bitset_done(&dump->chosen);
 }
 
 /* ---- checks ---- */
@@ -360,6 +358,11 @@ static const struct db *dump_db(const struct dump *dump, struct err *err)
 }
 
 /* ---- one object ---- */
+
+static struct sent_list *dump_list(struct dump *dump)
+{
+	return dump->in_nodes ? &dump->nodes : &dump->groups;
+}
 
 static struct sent *sent_at(struct sent_list *list, uint32_t number)
 {
@@ -398,20 +401,37 @@ static void dump_send_part(struct dump *dump)
 	dump->part = json_next(dump->part);
 }
 
-/* Sends the object of this number, if it has changed since it was sent. If the number belonged to another object that
- * does not exist any more, sends its deletion. */
-static int dump_object(struct dump *dump, const struct db *db, struct standalone *standalone,
-	uint32_t number, bool exists, struct err *err)
+/* True: the number is that of an object that belongs into the dump. */
+static bool dump_wants(const struct dump *dump, const struct db *db, uint32_t number)
 {
-	bool node = dump->in_nodes;
-	struct sent *sent = sent_at(node ? &dump->nodes : &dump->groups, number);
+	if (!dump->in_nodes)
+		return db_group_exists(db, number);
+	return bitset_has(dump->options.nodes ? &dump->chosen : db_nodes(db), number);
+}
+
+/* True: the object that has this name now was sent under its present number. */
+static bool dump_has_sent(struct dump *dump, const struct db *db, const char *name)
+{
+	const struct sent_list *list = dump_list(dump);
+	uint32_t number;
+
+	return (dump->in_nodes ? db_node_find : db_group_find)(db, name, &number) &&
+	       number < list->n && text_eq(list->at[number].name, name);
+}
+
+/* Sends the object of this number, if it has changed since it was sent. If the number belonged to another object, sends
+ * the deletion of that one, unless its name was sent anew. */
+static int dump_object(struct dump *dump, const struct db *db, struct standalone *standalone,
+	uint32_t number, struct err *err)
+{
+	bool node = dump->in_nodes, exists = dump_wants(dump, db, number);
+	struct sent *sent = sent_at(dump_list(dump), number);
 	const char *name = !exists ? NULL
 			   : node  ? db_node_name(db, number)
 				   : db_group_name(db, number);
 	uint64_t fingerprint = exists ? dump_entry_fingerprint(db, node, name, number) : 0;
 	struct standalone_change changes[STANDALONE_CHANGES_MAX];
 	size_t bytes, n_changes = 0;
-	uint32_t other;
 	CLEANUP(json_freep) json *entry = NULL;
 
 	if (standalone && node && exists) {
@@ -420,9 +440,7 @@ static int dump_object(struct dump *dump, const struct db *db, struct standalone
 	}
 	if (exists && sent->name && sent->fingerprint == fingerprint && text_eq(sent->name, name))
 		return 0;
-	if (sent->name && !text_eq(sent->name, name) &&
-		!(node ? db_node_find(db, sent->name, &other)
-		       : db_group_find(db, sent->name, &other)))
+	if (sent->name && !text_eq(sent->name, name) && !dump_has_sent(dump, db, sent->name))
 		dump_send(dump, node, sent->name, NULL);
 	free(TAKE(sent->name));
 	if (!exists)
@@ -447,27 +465,6 @@ static int dump_object(struct dump *dump, const struct db *db, struct standalone
 		dump_send(dump, node, name, TAKE(entry));
 	}
 	return 0;
-}
-
-/* The next number that an object has, or had when it was sent. False: there is none. */
-static bool dump_next_number(
-	const struct dump *dump, const struct db *db, uint32_t *ret, bool *ret_exists)
-{
-	const struct sent_list *list = dump->in_nodes ? &dump->nodes : &dump->groups;
-	const struct bitset *nodes = dump->options.nodes ? &dump->node_set : db_nodes(db);
-	const struct bitset *existing = dump->in_nodes ? nodes : &dump->group_set;
-	uint32_t next = 0;
-
-	*ret_exists = bitset_next(existing, dump->at, &next);
-	for (uint32_t i = dump->at; i < list->n && !(*ret_exists && i >= next); i++) {
-		if (list->at[i].name) {
-			*ret_exists = false;
-			next = i;
-			break;
-		}
-	}
-	*ret = next;
-	return *ret_exists || (next < list->n && next >= dump->at && list->at[next].name);
 }
 
 /* ---- slices ---- */
@@ -524,43 +521,44 @@ static bool dump_check_key(const struct dump *dump, struct err *err)
 	return false;
 }
 
-static void dump_find_objects(struct dump *dump, const struct db *db)
+/* The numbers that were sent belong to other objects now, or to none. */
+static void sent_list_doubt(struct sent_list *list)
 {
-	CLEANUP(freep) uint32_t *groups = NULL;
-	const json *it;
-	size_t n;
+	for (uint32_t number = 0; number < list->n; number++) {
+		if (list->at[number].name)
+			bitset_add(&list->pending, number);
+	}
+}
 
-	if (dump->group_db == db && dump->group_revision == db_revision(db))
+static void dump_note_changes(struct dump *dump, const struct db *db)
+{
+	CLEANUP(bitset_done) struct bitset nodes = BITSET_INIT;
+	const json *it;
+
+	if (db_touched(db, &dump->cursor, &nodes, &dump->groups.pending)) {
+		sent_list_doubt(&dump->groups);
+		sent_list_doubt(&dump->nodes);
+	} else if (bitset_empty(&nodes)) {
 		return;
-	dump->group_db = db;
-	dump->group_revision = db_revision(db);
-	bitset_reset(&dump->group_set);
-	n = db_groups_sorted(db, &groups);
-	for (size_t i = 0; i < n; i++)
-		bitset_add(&dump->group_set, groups[i]);
-	bitset_reset(&dump->node_set);
+	}
+	bitset_unite(&dump->nodes.pending, &nodes);
+	bitset_reset(&dump->chosen);
 	json_foreach (it, dump->options.nodes) {
 		uint32_t node;
 
 		if (json_text(it) && db_node_find(db, json_text(it), &node))
-			bitset_add(&dump->node_set, node);
+			bitset_add(&dump->chosen, node);
 	}
 }
 
-/* Call it after the last group and after the last node. True: the database has not changed during this pass. */
-static bool dump_pass_ended(struct dump *dump, const struct db *db)
+/* Call it after the last group and after the last node. True: the client has the database as it is now. */
+static bool dump_pass_ended(struct dump *dump)
 {
-	if (!dump->in_nodes) {
-		dump->in_nodes = true;
-		dump->at = 0;
-		return false;
-	}
-	if (db_revision(db) == dump->pass_revision)
+	if (bitset_empty(&dump->groups.pending) && bitset_empty(&dump->nodes.pending))
 		return true;
-	if (dump->passes++ == 0)
+	if (dump->in_nodes && dump->passes++ == 0)
 		dump->deadline = loop_now(dump->cmd->env->rt->loop) + TIME_LIMIT;
-	dump->pass_revision = db_revision(db);
-	dump->in_nodes = false;
+	dump->in_nodes = !dump->in_nodes;
 	dump->at = 0;
 	return false;
 }
@@ -571,15 +569,14 @@ static void dump_step(struct command *cmd);
 static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 {
 	struct loop *loop = dump->cmd->env->rt->loop;
-	usec_t until = loop_now(loop) + COMMAND_SLICE;
 	const char *members[ROSTER_MAX];
 	CLEANUP(standalone_freep)
 	struct standalone *standalone = dump_standalone_new(dump, db, members);
 
-	dump_find_objects(dump, db);
-	while (loop_now(loop) < until) {
+	dump_note_changes(dump, db);
+	for (usec_t until = loop_now(loop) + COMMAND_SLICE; loop_now(loop) < until;) {
+		struct bitset *pending = &dump_list(dump)->pending;
 		uint32_t number;
-		bool exists;
 		int rc;
 
 		if (command_congested(dump->cmd, dump_step))
@@ -588,14 +585,15 @@ static int dump_slice(struct dump *dump, const struct db *db, struct err *err)
 			dump_send_part(dump);
 			continue;
 		}
-		if (!dump_next_number(dump, db, &number, &exists)) {
-			if (dump_pass_ended(dump, db))
+		if (!bitset_next(pending, dump->at, &number)) {
+			if (dump_pass_ended(dump))
 				return 0;
 			continue;
 		}
-		rc = dump_object(dump, db, standalone, number, exists, err);
+		rc = dump_object(dump, db, standalone, number, err);
 		if (rc < 0)
 			return rc;
+		bitset_remove(pending, number);
 		dump->at = number + 1;
 	}
 	command_later(dump->cmd, dump_step);
@@ -654,7 +652,6 @@ static void dump_begin(struct dump *dump, const char *cryptkey)
 		json_set_null(head, "keys");
 	}
 	command_send(dump->cmd, "begin", head);
-	dump->pass_revision = db_revision(db);
 	command_later(dump->cmd, dump_step);
 }
 

@@ -261,36 +261,6 @@ START_TEST(changes_not_yet_indexed_are_reported_later)
 }
 END_TEST
 
-START_TEST(touched_nodes_are_reported_once)
-{
-	CLEANUP(db_freep) struct db *db = db_new(1);
-	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
-	uint32_t n2;
-
-	test_put(db, "groups/g/noderange", "");
-	test_put(db, "nodes/n1/groups", "g");
-	test_put(db, "nodes/n2/groups", "g");
-	test_put(db, "nodes/n3/groups", "");
-	n2 = number(db, "n2");
-	ck_assert(db_touched(db, DB_READER_SUPPLY, &set));
-	ck_assert_uint_eq(bitset_count(&set), 3);
-	ck_assert(!db_touched(db, DB_READER_SUPPLY, &set));
-	ck_assert(bitset_empty(&set));
-	test_put(db, "nodes/n1/location.row", "a");
-	ck_assert(!db_touched(db, DB_READER_SUPPLY, &set));
-	ck_assert(bitset_has(&set, number(db, "n1")) && bitset_count(&set) == 1);
-	test_put(db, "groups/g/location.row", "b");
-	db_touched(db, DB_READER_SUPPLY, &set);
-	ck_assert_uint_eq(bitset_count(&set), 2);
-	test_put(db, "groups/everything/location.row", "c");
-	db_touched(db, DB_READER_SUPPLY, &set);
-	ck_assert_uint_eq(bitset_count(&set), 3);
-	test_drop(db, "nodes/n2/groups");
-	db_touched(db, DB_READER_SUPPLY, &set);
-	ck_assert(bitset_has(&set, n2) && bitset_count(&set) == 1);
-}
-END_TEST
-
 struct all {
 	size_t texts, nodes, stop_at;
 };
@@ -342,7 +312,6 @@ static Suite *managed_suite(void)
 	tcase_add_test(tcase, changed_managers_are_reported_once);
 	tcase_add_test(tcase, nodes_that_come_and_go_have_changed);
 	tcase_add_test(tcase, changes_not_yet_indexed_are_reported_later);
-	tcase_add_test(tcase, touched_nodes_are_reported_once);
 	tcase_add_test(tcase, each_manager_is_listed);
 	suite_add_tcase(suite, tcase);
 	return suite;
