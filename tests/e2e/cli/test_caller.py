@@ -11,7 +11,9 @@ DRAIN = "drain mgt1 --stop --timeout 4h"
 
 
 def start(member, line, before=(), stdout=subprocess.PIPE):
-    return subprocess.Popen([*before, COMMAND, *line.split()], env={**os.environ, "CONFLUENT_HOST": member.socket},
+    """The tests themselves may run under nohup, which the command would inherit."""
+    return subprocess.Popen(["env", "--default-signal=HUP", *before, COMMAND, *line.split()],
+                            env={**os.environ, "CONFLUENT_HOST": member.socket},
                             stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.PIPE, text=True)
 
 
