@@ -131,13 +131,14 @@ START_TEST(an_endpoint_is_found_at_its_new_address)
 }
 END_TEST
 
-/* The first endpoint sees no leader; the second one, tried afterwards, is silent. */
+/* The first endpoint sees no leader; the second one, tried afterwards, is silent. The call ends well before the second
+ * after which that silence is an error of its own. */
 START_TEST(an_error_names_its_endpoint)
 {
 	struct failure no_leader = {
 		"/v3/kv/range", 503, "{\"error\":\"etcdserver: no leader\",\"code\":14}", 0, 0};
 	struct failure silent = {"/version", 0, "", 0, 0};
-	const struct etcd_call_options options = {.timeout = USEC_PER_SEC};
+	const struct etcd_call_options options = {.timeout = 500 * USEC_PER_MSEC};
 
 	begin(2);
 	script(0, &no_leader);
