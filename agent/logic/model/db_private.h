@@ -123,8 +123,8 @@ struct db_managed {
 /* When the nodes, or the groups, were touched last. */
 struct db_stamps {
 	struct bitset fresh; /* touched since the last db_touched(), which gives them their stamp */
-	uint64_t *at;	     /* by number; 0: never */
-	uint32_t n;
+	struct db_stamp_block *blocks;
+	uint32_t n_blocks;
 };
 
 struct db_touches {

@@ -8,10 +8,17 @@
 #include "model/db_private.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+
+#define BLOCK 256
+
+/* The stamps of consecutive numbers; 0: never. After a small change, a reader passes over most blocks. */
+struct db_stamp_block {
+	uint64_t latest;
+	uint64_t at[BLOCK];
+};
 
 void db_touch_node(struct db *db, const struct db_node *node, const struct db_name *name)
 {
@@ -35,25 +42,30 @@ void db_touch_group(struct db *db, const struct db_group *group, const struct db
 
 static void stamps_renew(struct db_stamps *stamps, const struct db_numbers *numbers, uint64_t stamp)
 {
-	uint32_t number;
+	uint32_t number, n = (numbers->room + BLOCK - 1) / BLOCK;
 
-	if (stamps->n < numbers->room) {
-		stamps->at = xrealloc(stamps->at, numbers->room, sizeof(*stamps->at));
-		memset(stamps->at + stamps->n, 0,
-			(numbers->room - stamps->n) * sizeof(*stamps->at));
-		stamps->n = numbers->room;
+	if (stamps->n_blocks < n) {
+		stamps->blocks = xrealloc(stamps->blocks, n, sizeof(*stamps->blocks));
+		while (stamps->n_blocks < n)
+			stamps->blocks[stamps->n_blocks++] = (struct db_stamp_block){};
 	}
-	bitset_foreach (number, &stamps->fresh)
-		stamps->at[number] = stamp;
+	bitset_foreach (number, &stamps->fresh) {
+		struct db_stamp_block *block = &stamps->blocks[number / BLOCK];
+
+		block->latest = block->at[number % BLOCK] = stamp;
+	}
 	bitset_reset(&stamps->fresh);
 }
 
-static void stamps_add_later(const struct db_stamps *stamps, const struct db_numbers *numbers,
-	uint64_t since, struct bitset *set)
+static void stamps_add_later(const struct db_stamps *stamps, uint64_t since, struct bitset *set)
 {
-	for (uint32_t number = 0; set && number < numbers->end; number++) {
-		if (stamps->at[number] > since)
-			bitset_add(set, number);
+	for (uint32_t b = 0; b < stamps->n_blocks; b++) {
+		const struct db_stamp_block *block = &stamps->blocks[b];
+
+		for (uint32_t i = 0; block->latest > since && i < BLOCK; i++) {
+			if (block->at[i] > since)
+				bitset_add(set, b * BLOCK + i);
+		}
 	}
 }
 
@@ -72,8 +84,9 @@ bool db_touched(
 	/* Even an empty database has created the group `everything`. */
 	assert(touches->stamp > 0);
 	if (since < touches->stamp) {
-		stamps_add_later(&touches->nodes, &db->nodes, since, nodes);
-		stamps_add_later(&touches->groups, &db->groups, since, groups);
+		stamps_add_later(&touches->nodes, since, nodes);
+		if (groups)
+			stamps_add_later(&touches->groups, since, groups);
 	}
 	*cursor = (struct db_cursor){.seed = db->key.k0, .stamp = touches->stamp};
 	return first;
@@ -94,7 +107,7 @@ void db_touched_groups(const struct db *db, struct bitset *set)
 static void stamps_done(struct db_stamps *stamps)
 {
 	bitset_done(&stamps->fresh);
-	free(stamps->at);
+	free(stamps->blocks);
 }
 
 void db_touches_free(struct db_touches *touches)

@@ -118,6 +118,22 @@ START_TEST(readers_take_nothing_from_each_other)
 }
 END_TEST
 
+START_TEST(each_of_many_nodes_is_found_by_itself)
+{
+	for (int i = 4; i < 1100; i++) {
+		CLEANUP(freep) char *name = xasprintf("n%d", i);
+		CLEANUP(freep) char *key = xasprintf("nodes/%s/groups", name);
+
+		test_put(db, key, "");
+		look(&cursor);
+		ck_assert(is_only(&nodes, node_number(name)));
+	}
+	test_put(db, "groups/everything/location.row", "c");
+	look(&cursor);
+	ck_assert(bitset_equal(&nodes, db_nodes(db)));
+}
+END_TEST
+
 START_TEST(another_database_is_new_to_the_reader)
 {
 	db_free(db);
@@ -137,6 +153,7 @@ static Suite *touched_suite(void)
 	tcase_add_test(tcase, a_node_is_touched_by_its_attributes_and_its_deletion);
 	tcase_add_test(tcase, a_group_is_touched_with_its_members);
 	tcase_add_test(tcase, readers_take_nothing_from_each_other);
+	tcase_add_test(tcase, each_of_many_nodes_is_found_by_itself);
 	tcase_add_test(tcase, another_database_is_new_to_the_reader);
 	suite_add_tcase(suite, tcase);
 	return suite;
