@@ -237,9 +237,11 @@ def test_a_confluent_is_not_killed_while_the_shared_files_hang(new_site):
         shipped.supervise(site, HANG + 5)
 
 
+@pytest.mark.alone
 @pytest.mark.takes(55)
 @pytest.mark.parametrize("fault", ["its confluent stalls", "its link fails"])
 def test_status_names_the_member_that_delays_keys(new_site, fault):
+    """A member that is starved of the processors delays keys itself, and rightly says so."""
     site = shipped.start(new_site, 1)
     mgt1, mgt2, sn1 = named(site, "mgt1", "mgt2", "sn1")
     nodes = armed(site, ["missed1", "missed2", "missed3"])
