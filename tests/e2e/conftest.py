@@ -29,6 +29,7 @@ from harness.network.netns import Wire  # noqa: E402
 from harness.site import KEEP, Site  # noqa: E402
 
 SLOW_SECONDS = 20
+WORKER = pytest.StashKey()
 ETCDS = [pytest.param(BuiltIn(), id="built-in"), pytest.param(External(), id="external")]
 # Without sanitizers, glibc overwrites what is freed, so that a later use of it fails. Its cache would bypass that.
 PERTURBED = {"GLIBC_TUNABLES": "glibc.malloc.perturb=165:glibc.malloc.tcache_count=0"}
@@ -41,6 +42,12 @@ if threading.current_thread() is threading.main_thread():
 # Behind sudo, the history would name the developer where tests expect root, and all commands would be of one session.
 with contextlib.suppress(OSError), open("/proc/self/loginuid", "wb", buffering=0) as login:
     login.write(b"4294967295")
+
+
+def pytest_configure(config):
+    if hasattr(config, "workerinput"):
+        # The workers have their folders for temporary files in one of the whole run.
+        config.stash[WORKER] = admission.Worker(os.path.dirname(config.option.basetemp))
 
 
 def pytest_report_header():
@@ -69,16 +76,17 @@ def pytest_runtest_makereport(item, call):
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_protocol(item):
+def pytest_runtest_protocol(item, nextitem):
     """A test that runs beside others begins when the processors have time for it."""
-    if not hasattr(item.config, "workerinput"):
+    if WORKER not in item.config.stash:
         yield
         return
     # An essential test is a slow one that CI keeps, and has the same load.
     is_heavy = item.get_closest_marker("slow") or item.get_closest_marker("essential")
     rule = admission.SLOW if is_heavy else admission.SHORT
-    # the workers have their folders for temporary files in one of the whole run
-    with admission.admitted(os.path.dirname(item.config.option.basetemp), rule, item.get_closest_marker("alone")):
+    piece = item.get_closest_marker("xdist_group")
+    site_stays = piece and nextitem and nextitem.get_closest_marker("xdist_group") == piece
+    with item.config.stash[WORKER].admitted(rule, item.get_closest_marker("alone"), site_stays):
         yield
 
 

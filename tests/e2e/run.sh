@@ -6,7 +6,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 python=${PYTHON:-python3}
 jobs=${E2E_JOBS:-10}
-# Real confluents need far more processor time, and a worker that waits for its turn keeps its shared site running.
+# Real confluents need far more processor time.
 [ -z "${CONFLUENT-}" ] || jobs=${E2E_JOBS:-4}
 if "$python" -c 'import xdist' >/dev/null 2>&1 && [ "$jobs" -gt 1 ]; then
 	set -- -n "$jobs" --dist loadgroup "$@"

@@ -25,38 +25,54 @@ def _ticks():
     return sum(row[3] for row in rows), sum(map(sum, rows))
 
 
-def _take_place(places):
-    for place in places:
-        with contextlib.suppress(BlockingIOError):
-            fcntl.flock(place, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            return True
-    return False
+class Worker:
+    """folder: the same for all workers."""
 
+    def __init__(self, folder):
+        self.folder = folder
+        self.place = None  # a locked file, if it has one of the places that are always there
 
-def _wait_for_room(places, rule):
-    while True:
-        before, end = _ticks(), time.monotonic() + rule.period
-        while time.monotonic() < end:
-            if _take_place(places):
+    def _lock(self, name, kind):
+        """Returns the file, whose lock ends when it is closed."""
+        with contextlib.ExitStack() as stack:
+            file = stack.enter_context(open(os.path.join(self.folder, f"admission-{name}"), "ab"))
+            fcntl.flock(file, kind)
+            stack.pop_all()
+            return file
+
+    def _take_place(self, rule):
+        for number in range(rule.always):
+            with contextlib.suppress(BlockingIOError):
+                self.place = self._lock(number, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                return True
+        return False
+
+    def _wait_for_room(self, rule):
+        while True:
+            before, end = _ticks(), time.monotonic() + rule.period
+            while time.monotonic() < end:
+                if self._take_place(rule):
+                    return
+                time.sleep(LOOK)
+            idle, total = (now - then for now, then in zip(_ticks(), before))
+            if idle >= rule.idle * total:
                 return
-            time.sleep(LOOK)
-        idle, total = (now - then for now, then in zip(_ticks(), before))
-        if idle >= rule.idle * total:
-            return
 
-
-@contextlib.contextmanager
-def admitted(folder, rule, alone):
-    """Waits for the turn of this worker's next test. folder: the same for all workers. alone: no test runs beside it."""
-    def lock_file(name):
-        return open(os.path.join(folder, f"admission-{name}"), "ab")
-
-    with contextlib.ExitStack() as stack:
-        places = [stack.enter_context(lock_file(number)) for number in range(rule.always)]
-        queue = stack.enter_context(lock_file("queue"))
-        fcntl.flock(queue, fcntl.LOCK_EX)
-        _wait_for_room(places, rule)
-        running = stack.enter_context(lock_file("running"))
-        fcntl.flock(running, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
-        queue.close()
-        yield
+    @contextlib.contextmanager
+    def admitted(self, rule, alone, site_stays=False):
+        """Waits for the turn of the next test. alone: no test runs beside it. site_stays: its site runs on for the test
+        after it. A site that waited for a new turn would take processor time for nothing, so it keeps its place."""
+        with contextlib.ExitStack() as waiting:
+            if not self.place:
+                waiting.enter_context(self._lock("queue", fcntl.LOCK_EX))
+                self._wait_for_room(rule)
+            # One that is to be alone keeps the gate shut until the others have ended.
+            waiting.enter_context(self._lock("gate", fcntl.LOCK_EX))
+            running = self._lock("running", fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
+        try:
+            yield
+        finally:
+            running.close()
+            if self.place and not site_stays:
+                self.place.close()
+                self.place = None

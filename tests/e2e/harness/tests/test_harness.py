@@ -118,12 +118,28 @@ def test_a_stalled_poll_is_followed_by_another_and_the_narrow_wait_is_named(monk
 @pytest.mark.parametrize("first_is_alone", [False, True])
 def test_a_test_that_is_alone_overlaps_with_no_other(tmp_path, first_is_alone):
     def second():
-        with admission.admitted(tmp_path, admission.SHORT, not first_is_alone):
+        with admission.Worker(tmp_path).admitted(admission.SHORT, not first_is_alone):
             return True
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        with admission.admitted(tmp_path, admission.SHORT, first_is_alone):
+        with admission.Worker(tmp_path).admitted(admission.SHORT, first_is_alone):
             admitted = pool.submit(second)
             holds_for(lambda: not admitted.done(), 0.5, "the second test waits")
+        assert admitted.result(EVENTUALLY)
+
+
+def test_a_site_keeps_its_place_until_its_last_test(tmp_path):
+    one_place = admission.Rule(always=1, period=0.1, idle=2)
+    first = admission.Worker(tmp_path)
+
+    def second():
+        with admission.Worker(tmp_path).admitted(one_place, False):
+            return True
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with first.admitted(one_place, False, site_stays=True):
+            admitted = pool.submit(second)
+        holds_for(lambda: not admitted.done(), 0.5, "the other worker waits between two tests of the site")
+        with first.admitted(one_place, False):
+            assert not admitted.done()
         assert admitted.result(EVENTUALLY)
 
 
