@@ -93,7 +93,7 @@ struct conn {
 	struct list link, queued;
 	struct apikey_server *server;
 	enum conn_state state;
-	int fd;
+	int fd;		    /* -1 during the rollback */
 	struct loop_io *io; /* NULL: the node has left */
 	struct loop_timer *timer, *heartbeat;
 	usec_t deadline; /* of the request, or of the rollback */
@@ -144,7 +144,8 @@ static void conn_free(struct conn *c)
 	loop_timer_free(c->timer);
 	loop_timer_free(c->heartbeat);
 	loop_io_free(c->io);
-	close(c->fd);
+	if (c->fd >= 0)
+		close(c->fd);
 	free(c->obstacle);
 	free(c->former);
 	free(c->peer);
@@ -201,6 +202,14 @@ static bool conn_send(struct conn *c, const void *data, size_t len)
 	return send(c->fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)len;
 }
 
+/* Once it has sent its key, confluent's apiclient crashes at an orderly end without an answer. After a reset it asks again. */
+static void conn_set_reset_on_close(const struct conn *c, bool reset)
+{
+	const struct linger linger = {.l_onoff = reset};
+
+	(void)setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
 /* The loop may not have reported yet that the node has left. */
 static bool conn_is_waiting(const struct conn *c)
 {
@@ -255,12 +264,14 @@ static void conn_roll_back(struct conn *c, const char *why)
 	list_del(&c->queued);
 	loop_timer_at(c->timer, USEC_NEVER);
 	loop_timer_at(c->heartbeat, USEC_NEVER);
-	(void)shutdown(c->fd, SHUT_RDWR);
+	close(c->fd);
+	c->fd = -1;
 	conn_write(c, plan_apikey_copy(c->rollback), conn_on_rolled_back);
 }
 
 static void conn_answer(struct conn *c)
 {
+	conn_set_reset_on_close(c, false);
 	if (!conn_send(c, HANDSHAKE_ACCEPTED, sizeof(HANDSHAKE_ACCEPTED) - 1)) {
 		conn_roll_back(c, "the peer closed the connection");
 		return;
@@ -570,6 +581,7 @@ static void conn_decide_key(struct conn *c, const struct ruling *r)
 	if (r->db && db_node_find(r->db, c->handshake.name, &node))
 		db_node_own(r->db, node, APIKEY_HASH, &hash);
 	if (c->state == CONN_TALKING) {
+		conn_set_reset_on_close(c, true);
 		c->former = xstrdup(hash.text);
 		loop_timer_after(c->timer, LATE);
 	}

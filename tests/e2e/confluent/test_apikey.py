@@ -184,8 +184,9 @@ def test_of_requests_that_wait_for_the_barrier_the_last_one_wins(members, node, 
             one.knows(before)
         finally:
             two.cont()
-        with pytest.raises(Refused):
+        with pytest.raises(Refused) as refusal:
             second.read_answer()
+        assert refusal.value.reset
         assert last.read_answer() == stored(one, node, "crypted.selfapikey")
     if armed == "continuous":
         assert stored(one, node, attribute) == armed and revision(one, node, "crypted.selfapikey") == before

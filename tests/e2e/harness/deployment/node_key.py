@@ -12,11 +12,12 @@ END, NAME, NONCE, ECHO, HASH, ACCEPTED, HMAC, SEALED = 0, 1, 2, 3, 4, 5, 6, 128
 
 
 class Refused(AssertionError):
-    """The member has closed the connection. sealed: the sealed key that it has sent instead, or None."""
+    """The member has closed the connection. sealed: the sealed key that it has sent instead, or None. reset: not
+    in an orderly way, at which confluent's apiclient crashes once it has sent its key."""
 
-    def __init__(self, sealed=None):
+    def __init__(self, sealed=None, reset=False):
         super().__init__("no API key")
-        self.sealed = sealed
+        self.sealed, self.reset = sealed, reset
 
 
 def field(kind, data=b""):
@@ -72,8 +73,8 @@ class Handshake:
         while len(data) < size:
             try:
                 more = self.socket.recv(size - len(data))
-            except ConnectionResetError:
-                more = b""
+            except ConnectionResetError as error:
+                raise Refused(reset=True) from error
             if not more:
                 raise Refused()
             data += more
