@@ -24,6 +24,7 @@ from harness.confluent.real import CONFLUENT, Confluent, System, version  # noqa
 from harness.etcd.cluster import etcd_binary, etcd_version  # noqa: E402
 from harness.etcd.hosting import BuiltIn, External  # noqa: E402
 from harness.faults.fleet import Fleet  # noqa: E402
+from harness.machines.machine import PACKAGES  # noqa: E402
 from harness.member.agent import AGENT, COMMAND, Agent  # noqa: E402
 from harness.network.netns import Wire  # noqa: E402
 from harness.site import KEEP, Site  # noqa: E402
@@ -48,6 +49,8 @@ def pytest_configure(config):
     if hasattr(config, "workerinput"):
         # The workers have their folders for temporary files in one of the whole run.
         config.stash[WORKER] = admission.Worker(os.path.dirname(config.option.basetemp))
+        if PACKAGES:
+            admission.take_own_share()
 
 
 def pytest_report_header():

@@ -25,6 +25,15 @@ def _ticks():
     return sum(row[3] for row in rows), sum(map(sum, rows))
 
 
+def take_own_share():
+    """For a worker beside booted machines. Linux divides the processors between sessions first (autogroup), and each service
+    of a machine is one. In the session of the run, all workers and their sites together would get as much as one service."""
+    os.setsid()
+    # That is the share of three services. It needs root, as machines do, and a kernel that has these groups.
+    with contextlib.suppress(OSError), open("/proc/self/autogroup", "wb", buffering=0) as group:
+        group.write(b"-5")
+
+
 class Worker:
     """folder: the same for all workers."""
 
