@@ -13,7 +13,7 @@ import pytest
 from harness import EVENTUALLY
 from harness.base.paths import E2E
 from harness.base.wait import wait_until
-from harness.member.agent import AGENT
+from harness.member.agent import AGENT, MEASURED
 from harness.member.wire import JSON, TEXT, Session, crowd
 
 
@@ -125,17 +125,19 @@ def test_a_descriptor_that_is_sent_is_closed_with_its_session(trio):
     os.close(read_end)
 
 
-def test_a_reader_that_never_reads_does_not_make_the_agent_grow(trio):
-    before = trio[2].process.rss_kib()
-    with trio[2].session() as session:
+def test_a_reader_that_never_reads_does_not_make_the_agent_grow(world):
+    world.env.update(MEASURED)
+    member, = world.collective(1)
+    before = member.process.rss_kib()
+    with member.session() as session:
         session.sock.settimeout(0.5)
         try:
             for _ in range(20000):
                 session.send({"operation": "retrieve", "path": "/"})
         except TimeoutError:
             pass
-        assert trio[2].process.rss_kib() - before < 20000
-        assert trio[2].raw_show()["quorum"]
+        assert member.process.rss_kib() - before < 20000
+        assert member.raw_show()["quorum"]
 
 
 @pytest.mark.takes(10)

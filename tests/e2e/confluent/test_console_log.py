@@ -20,6 +20,7 @@ from harness.confluent.confluents import followers
 from harness.confluent.real import BMC_PASSWORD, BMC_USER
 from harness.etcd.hosting import External
 from harness.machines.confluent_machine import Room
+from harness.member.agent import MEASURED
 from harness.releases.released import use_released
 
 T0 = 1700000000  # 2023-11-14 22:13:20 UTC
@@ -60,8 +61,7 @@ def make(world, size):
     members = [world.agent(f"mgt{i + 1}", start=False, name=f"mgt{i + 1}") for i in range(size)]
     for member in members:
         member.config["hardware"] = {"logs": str(folder(member).parent)}
-        # Memory that the sanitizer holds back would count as growth.
-        member.env["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1"
+        member.env.update(MEASURED)
         member.start()
     for member in members[1:]:
         assert member.join(members[0], members[0].invite(member.title)).rc == 0

@@ -14,6 +14,8 @@ from .wire import Session
 
 AGENT = os.environ.get("COLLECTIVED", "collectived")
 COMMAND = os.environ.get("COLLECTIVE", "collective")
+# The environment of an agent whose memory is measured. What the sanitizer holds back after free() would count as growth.
+MEASURED = {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1"}
 
 SANITIZER_REPORT = re.compile(r"ERROR: AddressSanitizer|LeakSanitizer|runtime error:|"
                               r"MemorySanitizer|Assertion .* failed|assertion failed")
