@@ -4,6 +4,7 @@ FAULT_SEED chooses the events of the long test, and FAULT_ROUNDS the number of i
 rounds instead, separated by semicolons, as a failure prints them."""
 
 import os
+import re
 
 import pytest
 
@@ -18,6 +19,8 @@ SEED = int(os.environ.get("FAULT_SEED", "1"))
 ROUNDS = int(os.environ.get("FAULT_ROUNDS", "34"))  # about one turn for each event
 ROOMS = 3  # that share the rounds
 EVENTS = [text.strip() for text in os.environ.get("FAULT_EVENTS", "").split(";") if text.strip()]
+# The end of the log covers only the last wait, so a report begins with these lines of all rounds.
+COURSE = re.compile(r"^.*(?:>>> (?:ROUND|EVENT|finding) |info: failover: ).*", re.MULTILINE)
 
 
 @pytest.fixture(name="room")
@@ -34,7 +37,8 @@ def make_room():
         if room.users:
             room.users.ledger.ended.set()
             room.work.ended.set()
-        print(room.folder, room.log()[-30000:])
+        log = room.log()
+        print(room.folder, *COURSE.findall(log), log[-30000:], sep="\n")
         room.close()
 
 
