@@ -24,6 +24,7 @@ struct outcome {
 	bool down_after_request; /* the console was seen to be, however briefly */
 	bool inherited;		 /* from an earlier run, and without a request since */
 	bool inherited_console;	 /* no poll of this run has confirmed it */
+	bool moved;		 /* the member no longer has the node */
 	bool rechecked;		 /* it has had its turn */
 	uint64_t refused;	 /* see outcomes_set_refused() */
 	usec_t answered_at;	 /* the BMC first has, while the console is down; 0: it has not */
@@ -222,9 +223,15 @@ void outcomes_prune(
 	struct outcome *one, *next;
 
 	list_foreach_safe (one, next, &o->all, order) {
-		if (!exists(one->node, arg) || (one->inherited && !is_own(one->node, arg)))
+		one->moved = !is_own(one->node, arg);
+		if (!exists(one->node, arg) || (one->inherited && one->moved))
 			outcome_remove(o, one);
 	}
+}
+
+static bool outcome_has_console(const struct outcome *one)
+{
+	return one->down || one->console == OUTCOME_CONSOLE_CONNECTED;
 }
 
 static void tally_add(struct tally *tally, bool failed)
@@ -239,6 +246,24 @@ static bool tally_fails(const struct tally *tally, size_t nodes)
 	if (tally->failed < 2 || 2 * tally->failed <= tally->tried)
 		return false;
 	return tally->failed >= OUTCOMES_MANY || 2 * tally->failed > nodes;
+}
+
+static bool outcomes_mostly_fail(const struct outcomes *o, usec_t now, bool with_moved)
+{
+	struct tally either = {0}, unexplained = {0};
+	const struct outcome *one;
+	size_t nodes = 0;
+
+	list_foreach (one, &o->all, order) {
+		if (one->moved && !with_moved)
+			continue;
+		nodes++;
+		if (one->request_expires || outcome_has_console(one))
+			tally_add(&either, outcome_fails(one, now));
+		if (one->request_expires && one->console != OUTCOME_CONSOLE_DOWN)
+			tally_add(&unexplained, one->error);
+	}
+	return tally_fails(&either, nodes) || tally_fails(&unexplained, nodes);
 }
 
 /* Prefers a request, because confluent does not log why a console is down. */
@@ -277,29 +302,23 @@ static void outcomes_fold(const struct outcomes *o, bool consoles, char ret[OUTC
 
 void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 {
-	struct tally requests = {0}, consoles = {0}, either = {0}, unexplained = {0};
+	struct tally requests = {0}, consoles = {0};
 	const struct outcome *one;
 
 	outcomes_expire(o, now);
 	list_foreach (one, &o->all, order) {
-		const bool has_console = one->down || one->console == OUTCOME_CONSOLE_CONNECTED;
-
 		if (one->request_expires)
 			tally_add(&requests, one->error);
-		if (has_console)
+		if (outcome_has_console(one))
 			tally_add(&consoles, one->down);
-		if (one->request_expires || has_console)
-			tally_add(&either, outcome_fails(one, now));
-		if (one->request_expires && one->console != OUTCOME_CONSOLE_DOWN)
-			tally_add(&unexplained, one->error);
 	}
 	*ret = (struct outcome_verdict){
 		.requested = requests.tried,
 		.failed = requests.failed,
 		.consoles = consoles.tried,
 		.consoles_down = consoles.failed,
-		.failing = tally_fails(&either, o->table.count) ||
-			   tally_fails(&unexplained, o->table.count),
+		.failing =
+			outcomes_mostly_fail(o, now, true) || outcomes_mostly_fail(o, now, false),
 	};
 	if (ret->failing)
 		outcomes_choose_example(o, now, ret);

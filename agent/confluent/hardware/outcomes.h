@@ -9,6 +9,9 @@
  * So a dead chassis does not count, however often it is tried, while the consoles of the other nodes are connected. In both
  * cases OUTCOMES_MANY nodes have to fail, or else at least two and most of all that the member has.
  *
+ * That is judged with and without the nodes that have moved away. So a drain does not end the estimate, and what went well with
+ * former nodes does not hide that the present ones fail.
+ *
  * That estimate must not outlive its cause, so the BMCs of a failing member are rechecked: a few at a time, and all the others as
  * soon as one answers. A recheck only ends failures; it neither adds nor prolongs one. A login that was refused is not repeated
  * with the same credentials, because a BMC may lock the account for that.
@@ -85,7 +88,7 @@ struct outcome_login *outcomes_login(struct outcomes *o, const char *node);
 void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret);
 
 typedef bool outcomes_node_fn(const char *node, void *arg);
-/* Forgets the nodes that no longer exist, and those of an earlier run that the member no longer has. */
+/* Notes which nodes have moved away. Forgets those that no longer exist, and those of an earlier run that have moved. */
 void outcomes_prune(
 	struct outcomes *o, outcomes_node_fn *exists, outcomes_node_fn *is_own, void *arg);
 /* Chooses failing nodes of the member, each in its turn, and returns their number. The names are valid until the next

@@ -74,6 +74,23 @@ def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(
 
 
 @pytest.mark.confluent
+@pytest.mark.takes(40)
+def test_nodes_that_a_member_has_given_back_do_not_hide_that_it_loses_its_bmcs(new_site):
+    site = results.start(new_site, ttl=LONG_TTL)
+    mgt1, mgt2, _ = site.servers
+    for manager in ("mgt2", "mgt3"):
+        site.run(f"nodeattrib n3,n6 collective.manager={manager}")
+        site.serving()
+        assert results.power_errors(mgt1) == {}
+    with results.without_bmcs(site, mgt2):
+        assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
+        wait_finding(mgt1.agent, "nodes_failing", "mgt2")
+        wait_until(lambda: site.etcd.list(site.key("outages/")), "mgt2 to avoid nodes")
+        assert mgt1.agent.collective("drain", "mgt3").rc == 0
+        assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
+
+
+@pytest.mark.confluent
 @pytest.mark.takes(30)
 def test_nodes_avoid_a_member_that_could_not_open_their_consoles(new_site):
     site = results.start(new_site, ttl=LONG_TTL)

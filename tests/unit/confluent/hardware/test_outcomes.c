@@ -227,6 +227,33 @@ START_TEST(it_ends_with_the_nodes)
 }
 END_TEST
 
+START_TEST(former_nodes_that_worked_hide_nothing)
+{
+	int last = 300;
+
+	consoles(1, 1300, OUTCOME_CONSOLE_CONNECTED);
+	request(1, 1300, NULL);
+	if (_i)
+		lose_consoles(1, last);
+	request(1, last, "timeout");
+	outcomes_prune(outcomes, always, always, NULL);
+	ck_assert(!is_failing());
+	outcomes_prune(outcomes, always, is_up_to, &last);
+	ck_assert(is_failing());
+}
+END_TEST
+
+START_TEST(a_few_dead_nodes_do_not_fail_a_drained_member)
+{
+	int last = 0;
+
+	request(1, 100, NULL);
+	request(1, 12, "timeout");
+	outcomes_prune(outcomes, always, is_up_to, &last);
+	ck_assert(!is_failing());
+}
+END_TEST
+
 START_TEST(a_few_are_rechecked_until_one_answers)
 {
 	request(1, 400, "timeout");
@@ -315,6 +342,8 @@ static Suite *make_suite(void)
 	tcase_add_test(t, a_new_login_is_dated_between_two_visits);
 	tcase_add_test(t, the_example_stays_while_it_holds);
 	tcase_add_test(t, it_ends_with_the_nodes);
+	tcase_add_loop_test(t, former_nodes_that_worked_hide_nothing, 0, 2);
+	tcase_add_test(t, a_few_dead_nodes_do_not_fail_a_drained_member);
 	tcase_add_test(t, a_few_are_rechecked_until_one_answers);
 	tcase_add_test(t, rechecks_take_turns_and_prolong_nothing);
 	tcase_add_test(t, a_refused_login_is_not_repeated);
