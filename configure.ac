@@ -1,6 +1,6 @@
 dnl collective: a coordination agent for HPC management servers.
 AC_PREREQ([2.69])
-AC_INIT([collective], [0.9.0])
+AC_INIT([collective], [0.10.0])
 AC_CONFIG_SRCDIR([agent/app/main.c])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])

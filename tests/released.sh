@@ -10,7 +10,8 @@ releases='0.1.0 31bbb0f
 0.5.0 3eb14fee
 0.6.0 6c7a66c0
 0.7.0 dbf8a1a1
-0.8.0 e614fdde'
+0.8.0 e614fdde
+0.9.0 10171c8d'
 
 fail() {
 	echo "released.sh: $*" >&2

@@ -2,9 +2,9 @@
 # Ends an installation that would harm the running site, before any file is replaced. This text becomes part of the .deb's
 # preinst and of the RPM's first script. rpm expands macros in it, so it has no percent sign.
 
-# Prints the release of the installed agent if it is 0.7.0 or earlier. An agent that has no package counts, too.
+# Prints the release of the installed agent if it is 0.8.0 or earlier. An agent that has no package counts, too.
 old_release() {
-	/usr/sbin/collectived --version 2>/dev/null | sed -n 's/^collectived \(0\.[0-7]\.[0-9]*\).*/\1/p'
+	/usr/sbin/collectived --version 2>/dev/null | sed -n 's/^collectived \(0\.[0-8]\.[0-9]*\).*/\1/p'
 }
 
 # A unit that is about to be restarted counts as running, and so does one that has not finished stopping.
@@ -80,8 +80,8 @@ Upgrade all members together:
                        systemctl start collectived-guard collectived-bridge confluent   # only where you stopped confluent
   5. On one member:    collective status   # until it shows all members again
                        collective resume
-To keep the collective running instead, first upgrade all members to release 0.8.0, one at a time, with the steps in its
-reference/compatibility.md. They include restarts of collectived-bridge and collectived-etcd.
+To keep the collective running instead, go through each release up to release 0.9.0, one member at a time, with the steps
+in its reference/compatibility.md. Then restart collectived-guard, collectived-bridge and collectived-etcd.
 END
 fi
 [ -z "$refused" ] || exit 1

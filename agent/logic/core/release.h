@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/macros.h"
 
-#define RELEASE_OLDEST "0.8.0"
+#define RELEASE_OLDEST "0.9.0"
 
 /* An unknown version, NULL or "", counts as the present one. */
 bool release_is_too_old(const char *version);

@@ -163,7 +163,7 @@ def test_ten_minutes_of_faults_cost_no_write_no_confluent_and_no_console(new_sit
 
 
 def with_last_release(title):
-    """Returns the confluents of a site in which that server has the agent, the bridge and the guard of 0.8.0."""
+    """Returns the confluents of a site in which that server has agent, bridge and guard of the last release."""
     def downgrade(server):
         if server.title == title:
             server.helper_program = use_released(server.agent).program

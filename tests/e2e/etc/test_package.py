@@ -220,18 +220,19 @@ def refusal(machine, kind):
 
 
 @pytest.mark.parametrize("kind", ["deb", "rpm"])
-def test_an_upgrade_from_0_7_0_is_refused_while_a_service_runs(boot, kind):
+def test_an_upgrade_from_0_8_0_is_refused_while_a_service_runs(boot, kind):
     machine = boot("mgt1")
     install(machine, kind)
     found(machine)
     machine.run("nodedefine", "n1")
-    pretend_release(machine, "0.8.0")
-    assert not upgrade(machine, kind)[1]
+    for release in ("0.9.0", "0.10.0"):
+        pretend_release(machine, release)
+        assert not upgrade(machine, kind)[1]
 
-    pretend_release(machine, "0.7.0")
+    pretend_release(machine, "0.8.0")
     agent = machine.run("systemctl", "show", "-P", "MainPID", "collectived")
     said = refusal(machine, kind)
-    assert "release 0.7.0 can't run beside this one" in said and "to release 0.8.0" in said, said
+    assert "release 0.8.0 can't run beside this one" in said and "to release 0.9.0" in said, said
     assert machine.run("systemctl", "show", "-P", "MainPID", "collectived") == agent
 
     def type_step(beginning):

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.dirname(HERE))
 import record  # noqa: E402 (needs the path)
 import record_0_2_0 as former  # noqa: E402 (needs the path)
 from harness.base.wait import wait_until  # noqa: E402 (needs the path)
-from harness.confluent.following_services import FollowingServices  # noqa: E402 (needs the path)
+from harness.confluent.following_services import DUMP, FollowingServices  # noqa: E402 (needs the path)
 from harness.confluent.services import AGENT, CONFLUENT  # noqa: E402 (needs the path)
 from harness.member.findings import wait_finding  # noqa: E402 (needs the path)
 
@@ -76,11 +76,13 @@ def shipped(commit, name):
                           capture_output=True).stdout
 
 
-def record_confluent(site, release=RELEASE, commit=COMMIT, add_news=None):
-    """A confluent with two nodes and a user is enabled and follows; the agent's files are in /etc/collective."""
+def record_confluent(site, release=RELEASE, commit=COMMIT, add_news=None, dump=""):
+    """A confluent with two nodes and a user is enabled and follows; the agent's files are in /etc/collective.
+    dump: more Python for the stand-in of confluentdbutil, which adds to the database that is imported."""
     mgt1 = former.server(site, "mgt1", release)
     services = FollowingServices(mgt1, lambda name: shipped(commit, name))
     try:
+        services.install_dbutil(DUMP + dump)
         services.make_certificate()
         with open(mgt1.path("service.cfg"), "w", encoding="ascii") as f:
             f.write("[http]\nbindport = 4006\n")
@@ -88,9 +90,9 @@ def record_confluent(site, release=RELEASE, commit=COMMIT, add_news=None):
         for number in (1, 2):
             services.confluent.tell(f"n{number}", {"location.u": str(number)})
         nodes = services.confluent.nodes()
-        assert services.hardware("enable", "--yes")["imported"]["nodes"] == 2
+        assert services.hardware("enable", "--yes")["imported"]["nodes"] >= len(nodes)
         mgt1.run("nodeattrib n1 custom.nodesecret.bios=sesame")
-        news = add_news(mgt1) if add_news else {}
+        news = add_news(mgt1, services) if add_news else {}
         question = ["nodeattrib", "everything"]
         content = {"nodes": nodes, "answers": [[question, list(record.run(mgt1, *question))]],
                    "secrets": record.secrets(mgt1, ["n1"])}

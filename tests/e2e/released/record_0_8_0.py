@@ -25,7 +25,7 @@ from harness.site import Site
 RELEASE, COMMIT = "0.8.0", "e614fdde"
 
 
-def lose_bmcs(mgt1):
+def lose_bmcs(mgt1, _):
     mgt1.run("nodeattrib n1,n2 bmc={node}-bmc hardwaremanagement.method=ipmi")
     pathlib.Path(mgt1.path("no-bmcs")).touch()
     mgt1.request("retrieve", "/noderange/n1,n2/power/state")

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Records the dumps that releases write of a site with years of leftovers, into dumps.json:
 
-    RELEASED=$(sh tests/released.sh build/released) python3 tests/e2e/released/record_dumps.py
+    RELEASED=$(sh tests/released.sh build/released) python3 tests/e2e/released/record_dumps.py [RELEASE...]
 
-Each release is offered all of them, and its dumps have what it has accepted."""
+Each release is offered all of them, and its dumps have what it has accepted. From 0.9.0 on the site also has what
+record_0_9_0.py takes from confluent 4."""
 
 import os
 import pathlib
@@ -12,12 +13,13 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import record  # noqa: E402 (needs the path)
+import record_0_9_0  # noqa: E402 (needs the path)
 from harness.etcd.hosting import External  # noqa: E402 (needs the path)
 from harness.member.backup import collective, save  # noqa: E402 (needs the path)
 from harness.releases import released  # noqa: E402 (needs the path)
 from harness.site import Site  # noqa: E402 (needs the path)
 
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
 COMMANDS = (
     ("nodeattrib", "n7", "location.room=hall {{east}}"),
     ("nodegroupattrib", "spare", "location.room={{tbd}}"),
@@ -50,6 +52,8 @@ def record_release(site, release):
     for content in IMPORTS:
         save(folder / "import", content)
         member.collective("restore", str(folder / "import"), "--merge")
+    if RELEASES.index(release) >= RELEASES.index("0.9.0"):
+        record_0_9_0.import_confluent_4(site, member)
     collective(member, "dump", "--unprotected", str(folder / "dump"))
     found = {"dump": read(folder / "dump"), "secrets": record.secrets(member, ["n1", "n2"])}
     if member.collective("dump", "--config", str(folder / "config")).rc == 0:
@@ -58,8 +62,8 @@ def record_release(site, release):
 
 
 def main():
-    recorded = {}
-    for release in RELEASES:
+    recorded = released.load("dumps.json")
+    for release in sys.argv[1:] or RELEASES:
         site = Site(etcd=External(1), confluent=None)
         try:
             recorded[release] = record_release(site, release)

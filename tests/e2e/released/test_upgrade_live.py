@@ -145,7 +145,7 @@ def test_each_version_joins_the_other_and_reaches_its_nodes(new_site, request, f
 
 @pytest.mark.slow
 @pytest.mark.takes(40)
-@pytest.mark.parametrize("release", ["0.3.0", "0.7.0"])
+@pytest.mark.parametrize("release", ["0.3.0", "0.8.0"])
 def test_a_site_of_an_earlier_release_is_stopped_upgraded_and_started(new_site, release):
     """One server is forgotten at first."""
     site = new_site(confluent=None)

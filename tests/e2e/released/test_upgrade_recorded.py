@@ -35,12 +35,12 @@ def shipped(name):
 @pytest.fixture(name="recordings", scope="module")
 def load_recordings():
     return {release: load(release, "collective.json")
-            for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")}
+            for release in ("0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")}
 
 
 @pytest.fixture(name="recorded",
                 params=[pytest.param("0.2.0", marks=pytest.mark.slow), "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0",
-                        "0.8.0"])
+                        "0.8.0", "0.9.0"])
 def choose_recording(request, recordings):
     return recordings[request.param]
 
@@ -86,6 +86,19 @@ def check_changes(member, recorded):
     assert [entry for entry in recorded["changes"] if entry not in changes["history"]] == []
 
 
+def check_confluent_4(member, recorded):
+    """What an import from confluent 4 has brought."""
+    if "confluent_4" in recorded:
+        check_answers(member, recorded["confluent_4"])
+        check_secrets(member, recorded["confluent_4"])
+
+
+def check_moves(member, recorded):
+    assert any("moves" in entry for entry in recorded["moves"])
+    entries = json.loads(told(member, "collective", "history", "moved", "--json"))["history"]
+    assert entries[:len(recorded["moves"])] == recorded["moves"]
+
+
 def check_stop(member, stopped, is_drained):
     """The recorded stop keeps another server from stopping, until it is ended."""
     answer = member.collective("drain", member.title, "--stop")
@@ -125,6 +138,7 @@ def test_the_copy_on_disk_answers_without_quorum(members, recorded):
     assert ask(mgt2, "nodelist")[2].startswith("Showing cached data")
     check_answers(mgt2, recorded, leave_out=["candidates", "history"])
     check_secrets(mgt2, recorded)
+    check_confluent_4(mgt2, recorded)
 
 
 @pytest.mark.takes(15)
@@ -143,7 +157,10 @@ def test_the_built_in_etcd_opens_whole(recorded_site, members, recorded, tmp_pat
     for member in members:
         check_answers(member, recorded)
         check_secrets(member, recorded)
+    check_confluent_4(members[0], recorded)
     check_accounts(members[0], recorded, tmp_path)
+    if "moves" in recorded:
+        check_moves(members[0], recorded)
     wait_until(lambda: not any(map(has_expired, certificates)), "all certificates to be renewed")
     if "changes" in recorded:
         check_changes(members[0], recorded)
@@ -188,6 +205,7 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tm
     # candidates depend on who is active
     check_answers(server, recorded, leave_out=["candidates"])
     check_secrets(server, recorded)
+    check_confluent_4(server, recorded)
     check_accounts(server, recorded, tmp_path)
 
 
@@ -204,8 +222,8 @@ def check_role(member):
 
 @pytest.mark.needs("root")
 @pytest.mark.takes(15)
-@pytest.mark.parametrize("recorded", ["0.5.0", "0.6.0", pytest.param("0.7.0", marks=pytest.mark.slow), "0.8.0"],
-                         indirect=True)
+@pytest.mark.parametrize("recorded", ["0.5.0", "0.6.0", pytest.param("0.7.0", marks=pytest.mark.slow),
+                                      pytest.param("0.8.0", marks=pytest.mark.slow), "0.9.0"], indirect=True)
 def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, members, recorded):
     mgt1, _, _ = [member.start() for member in members]
     recorded_site.settled(members)
@@ -225,7 +243,7 @@ def test_roles_locks_and_a_drain_hold_and_a_restore_is_undone(recorded_site, mem
 
 
 @pytest.mark.takes(10)
-@pytest.mark.parametrize("recorded", ["0.6.0", "0.7.0", "0.8.0"], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.6.0", "0.7.0", "0.8.0", "0.9.0"], indirect=True)
 def test_a_recorded_command_is_undone_and_an_undo_is_redone(recorded_site, members, recorded):
     mgt1, _, _ = [member.start() for member in members]
     recorded_site.settled(members)
@@ -236,7 +254,7 @@ def test_a_recorded_command_is_undone_and_an_undo_is_redone(recorded_site, membe
 
 
 @pytest.mark.takes(15)
-@pytest.mark.parametrize("recorded", ["0.7.0", "0.8.0"], indirect=True)
+@pytest.mark.parametrize("recorded", ["0.7.0", pytest.param("0.8.0", marks=pytest.mark.slow), "0.9.0"], indirect=True)
 def test_recorded_installers_are_named_and_their_server_keeps_them(recorded_site, members, recorded):
     mgt1, mgt2, mgt3 = members
     for member in (mgt1, mgt2):
@@ -307,8 +325,8 @@ def test_an_enabled_confluent_stays_enabled_and_can_be_disabled(recorded_site, r
 
 
 @pytest.mark.needs("root")
-@pytest.mark.parametrize("release",
-                         [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
+@pytest.mark.parametrize("release", [pytest.param("0.3.0", marks=pytest.mark.slow), "0.4.0", "0.5.0", "0.6.0", "0.7.0",
+                                     "0.8.0", "0.9.0"])
 @pytest.mark.takes(15)
 def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_site, request, release):
     enabled = load(release, "confluent.json")
@@ -323,6 +341,7 @@ def test_a_following_confluent_goes_on_following_and_can_be_disabled(recorded_si
     assert (shown["mode"], shown["bridge"], shown["guard"]) == ("following", "running", "running")
     check_answers(mgt1, enabled)
     check_secrets(mgt1, enabled)
+    check_confluent_4(mgt1, enabled)
     if "failing" in enabled:
         # No request has failed since the start, so this comes from the recorded outcomes.
         assert wait_finding(mgt1, "requests_failed")["text"] == enabled["failing"]

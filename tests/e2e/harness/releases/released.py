@@ -22,7 +22,7 @@ from ..member.agent import AGENT, COMMAND
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(E2E, "released")
 MEMBERS = ("mgt1", "mgt2", "mgt3")
-LAST = "0.8.0"  # a test that needs the programs of another release has to be marked `slow`
+LAST = "0.9.0"  # a test that needs the programs of another release has to be marked `slow`
 
 
 def programs(release):

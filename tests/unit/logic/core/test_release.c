@@ -10,7 +10,7 @@
 START_TEST(the_last_release_and_all_later_ones_are_accepted)
 {
 	static const char *const versions[] = {
-		RELEASE_OLDEST, "0.8.12", PACKAGE_VERSION, "0.10.0", "1.0.0", "", NULL};
+		RELEASE_OLDEST, "0.9.12", PACKAGE_VERSION, "0.100.0", "1.0.0", "", NULL};
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
 		ck_assert_int_eq(release_check("mgt2", versions[i], NULL), 0);
@@ -22,9 +22,9 @@ START_TEST(an_earlier_one_is_named)
 	struct err err = {""};
 
 	ck_assert(release_is_too_old("0.1.0"));
-	ck_assert_int_eq(release_check("mgt2", "0.7.12", &err), -EPROTONOSUPPORT);
+	ck_assert_int_eq(release_check("mgt2", "0.8.12", &err), -EPROTONOSUPPORT);
 	ck_assert_str_eq(err.text,
-		"mgt2 runs release 0.7.12, which is too old: upgrade it to " PACKAGE_VERSION);
+		"mgt2 runs release 0.8.12, which is too old: upgrade it to " PACKAGE_VERSION);
 }
 END_TEST
 
