@@ -1,6 +1,8 @@
 #include "config.h"
 #include "cli/backup/restore_view.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
 #include "expression/attribute.h"
@@ -69,6 +71,7 @@ static json *view_referred(const json *nodes)
 static void view_clean_node(json *node, bool referred, struct hidden *hidden)
 {
 	const char *console = view_value(node, CONSOLE), *manager = view_value(node, DB_MANAGER);
+	const char *candidates = view_value(node, DB_CANDIDATES);
 	bool unserved = view_is_unserved(node);
 
 	if (text_eq(console, MIRROR_CLOSED) || (text_eq(console, "") && (unserved || referred))) {
@@ -80,11 +83,14 @@ static void view_clean_node(json *node, bool referred, struct hidden *hidden)
 		hidden->managers += *manager != '\0';
 		json_remove(node, DB_MANAGER);
 	}
-	/* The bridge may need two calls to take these back, so the candidates can be left without the key. */
-	if (unserved || text_eq(view_value(node, DB_CANDIDATES), MIRROR_LEADER) ||
-		text_eq(view_value(node, DB_CANDIDATES), json_name(node))) {
+	/* Up to release 0.9.0, a view had the candidates, or else one of these names. The bridge may need two calls to take them
+	 * back, so they can be left without the key. */
+	if (unserved || text_eq(candidates, MIRROR_LEADER) ||
+		text_eq(candidates, json_name(node))) {
 		json_remove(node, DB_CANDIDATES);
 		hidden->serving++;
+	} else if (candidates && strstr(candidates, MIRROR_UNSERVED)) {
+		json_remove(node, DB_CANDIDATES);
 	}
 	if (unserved)
 		json_remove(node, API_KEY);
@@ -121,14 +127,16 @@ void restore_view_clean(json *dump, const json *members, json *notes)
 	struct hidden hidden = {0};
 	const json *it;
 
-	json_add_str(notes, "this dump comes from a confluent that follows a collective, and has "
-			    "no expressions or group attributes: only what is missing is restored. "
-			    "Make backups with 'collective dump'");
+	json_add_str(notes,
+		"this dump comes from a confluent that follows a collective, and has "
+		"no expressions or group attributes: only what is missing is restored, and "
+		"a node that is created may lack " DB_CANDIDATES ". "
+		"Make backups with 'collective dump'");
 	json_foreach (it, json_is_object(nodes) ? nodes : NULL) {
 		if (json_is_object(it))
 			view_clean_node((json *)it, json_get(referred, json_name(it)), &hidden);
 	}
-	/* Confluent 4 is given an empty node for each member. */
+	/* Up to release 0.9.0, confluent 4 was given an empty node for each member. */
 	json_foreach (it, members) {
 		const json *node = json_get(nodes, json_name(it));
 

@@ -50,7 +50,7 @@ struct servers {
 	struct hash_key key;
 	char **names;
 	struct progress *progress;
-	struct bitset members;
+	struct bitset members, deleted;
 	uint32_t n_members;
 	struct table racks, nodes;
 	struct list removed;
@@ -59,10 +59,8 @@ struct servers {
 	struct db_cursor cursor;
 	struct bitset unread;
 	int64_t loaded; /* the first revision of this database that was seen */
-	/* What the meaning of a text depends on. */
-	struct bitset member_nodes;
-	uint64_t group_changes;
-	bool has_new_members;
+	struct candidates_basis basis;
+	bool members_changed;
 };
 
 static struct named *named_find(
@@ -113,6 +111,27 @@ static void former_add(struct servers *s, struct former *former, const struct bi
 
 /* ---- racks ---- */
 
+/* Adds the candidates that the text has without the deleted members. These are the ones whose confluents serve. */
+static void add_present_candidates(
+	const struct servers *s, const struct db *db, const char *text, struct bitset *set)
+{
+	CLEANUP(freep) const char **names = xcalloc(s->n_members, sizeof(*names));
+	CLEANUP(freep) uint32_t *numbers = xcalloc(s->n_members, sizeof(*numbers));
+	CLEANUP(bitset_done) struct bitset found = BITSET_INIT;
+	uint32_t n = 0, index;
+
+	for (uint32_t member = 0; member < s->n_members; member++) {
+		if (bitset_has(&s->deleted, member))
+			continue;
+		names[n] = s->names[member];
+		numbers[n++] = member;
+	}
+	if (candidates_evaluate(db, names, n, text, &found, NULL, NULL) < 0)
+		return;
+	bitset_foreach (index, &found)
+		bitset_add(set, numbers[index]);
+}
+
 static void rack_evaluate(struct servers *s, const struct db *db, struct rack *rack)
 {
 	CLEANUP(bitset_done) struct bitset set = BITSET_INIT;
@@ -122,6 +141,8 @@ static void rack_evaluate(struct servers *s, const struct db *db, struct rack *r
 	if (!*text || candidates_evaluate(db, names, s->n_members, text, &set, NULL, NULL) < 0 ||
 		bitset_empty(&set))
 		bitset_copy(&set, &s->members);
+	else if (!bitset_empty(&s->deleted))
+		add_present_candidates(s, db, text, &set);
 	former_add(s, &rack->former, &rack->candidates, &set, db_revision(db));
 	bitset_copy(&rack->candidates, &set);
 	for (uint32_t member = 0; member < s->n_members; member++) {
@@ -250,29 +271,10 @@ static void servers_forget_nodes(struct servers *s)
 	bitset_done(&s->unread);
 }
 
-/* True: one of the nodes has or had the name of a member. Candidates may name its groups and filter by its attributes. */
-static bool servers_note_member_nodes(
-	struct servers *s, const struct db *db, const struct bitset *touched)
-{
-	uint32_t number;
-	bool found;
-
-	bitset_intersect(&s->member_nodes, touched);
-	found = !bitset_empty(&s->member_nodes);
-	bitset_reset(&s->member_nodes);
-	for (uint32_t member = 0; member < s->n_members; member++) {
-		if (!db_node_find(db, s->names[member], &number))
-			continue;
-		bitset_add(&s->member_nodes, number);
-		found |= bitset_has(touched, number);
-	}
-	return found;
-}
-
 static void servers_note_changes(struct servers *s, const struct db *db)
 {
 	CLEANUP(bitset_done) struct bitset touched = BITSET_INIT;
-	bool outdated = s->has_new_members || s->group_changes != db_group_changes(db);
+	bool outdated = s->members_changed;
 
 	if (db_touched(db, &s->cursor, &touched, NULL) || !s->loaded) {
 		servers_forget_nodes(s);
@@ -282,12 +284,10 @@ static void servers_note_changes(struct servers *s, const struct db *db)
 			s->progress[member] = (struct progress){0};
 		s->loaded = db_revision(db);
 	}
-	if (!outdated && bitset_empty(&touched))
-		return;
 	bitset_unite(&s->unread, &touched);
-	outdated |= servers_note_member_nodes(s, db, &touched);
-	s->has_new_members = false;
-	s->group_changes = db_group_changes(db);
+	outdated |= candidates_basis_update(
+		&s->basis, db, (const char *const *)s->names, s->n_members, &touched);
+	s->members_changed = false;
 	for (struct table_link *at = NULL; outdated && (at = table_each(&s->racks, at));)
 		rack_evaluate(s, db, table_entry(at, struct rack, text.link));
 }
@@ -372,8 +372,18 @@ uint32_t servers_member(struct servers *s, const char *name)
 	s->names[s->n_members] = xstrdup(name);
 	s->progress[s->n_members] = (struct progress){0};
 	bitset_add(&s->members, s->n_members);
-	s->has_new_members = true;
+	s->members_changed = true;
 	return s->n_members++;
+}
+
+void servers_set_present(struct servers *s, const struct bitset *present)
+{
+	CLEANUP(bitset_done) struct bitset deleted = BITSET_INIT;
+
+	bitset_copy(&deleted, &s->members);
+	bitset_subtract(&deleted, present);
+	s->members_changed |= !bitset_equal(&deleted, &s->deleted);
+	bitset_copy(&s->deleted, &deleted);
 }
 
 const char *servers_member_name(const struct servers *s, uint32_t member)
@@ -400,6 +410,7 @@ void servers_free(struct servers *s)
 	free(s->names);
 	free(s->progress);
 	bitset_done(&s->members);
-	bitset_done(&s->member_nodes);
+	bitset_done(&s->deleted);
+	candidates_basis_done(&s->basis);
 	free(s);
 }

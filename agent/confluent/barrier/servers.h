@@ -32,6 +32,8 @@ void servers_free(struct servers *s); /* NULL is fine */
 /* Returns the member's number, and adds the member if it is new. Numbers count from 0; they and the names stay valid. */
 uint32_t servers_member(struct servers *s, const char *name);
 const char *servers_member_name(const struct servers *s, uint32_t member);
+/* The numbers of those that are members now. The others stay candidates, but no longer fill a page such as "heads>2". */
+void servers_set_present(struct servers *s, const struct bitset *present);
 
 /* Notes what has changed, and reads at most so many of the changed nodes. True: none is left. */
 bool servers_update(struct servers *s, const struct db *db, size_t nodes);

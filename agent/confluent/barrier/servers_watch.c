@@ -121,9 +121,12 @@ void servers_watch_changed(struct servers_watch *watch)
 {
 	const struct roster_member *members[ROSTER_MAX];
 	unsigned n = roster_list(member_roster(watch->config.member), 0, NULL, members, ROSTER_MAX);
+	CLEANUP(bitset_done) struct bitset present = BITSET_INIT;
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++)
-		bitset_add(&watch->members, servers_member(watch->servers, members[i]->name));
+		bitset_add(&present, servers_member(watch->servers, members[i]->name));
+	servers_set_present(watch->servers, &present);
+	bitset_unite(&watch->members, &present);
 	loop_defer_schedule(watch->work);
 }
 

@@ -8,4 +8,5 @@ agent_libagent_a_SOURCES += \
 	%D%/permit.c %D%/permit.h \
 	%D%/pipes.c %D%/pipes.h \
 	%D%/ssh_key.c %D%/ssh_key.h \
+	%D%/verdict.c %D%/verdict.h \
 	%D%/view.c %D%/view.h

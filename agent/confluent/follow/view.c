@@ -11,9 +11,9 @@
 #include "bridge/message.h"
 #include "bridge/status.h"
 #include "bridge/mirror.h"
+#include "follow/verdict.h"
 #include "hardware/supply.h"
 #include "io/clock.h"
-#include "model/candidates.h"
 #include "model/db.h"
 #include "trust/hashed.h"
 
@@ -27,6 +27,7 @@ struct view_node {
 	uint64_t sum;
 	int64_t revision;
 	int64_t ticket; /* that covers it; 0: none does */
+	enum verdict verdict;
 };
 
 struct view_group {
@@ -45,10 +46,10 @@ struct view {
 	struct bitset pending;	    /* nodes that are not sent */
 	struct bitset urgent, pass; /* parts of them */
 	struct bitset failed;
-	struct bitset substitutes;     /* see struct view_source */
-	struct candidates *candidates; /* during view_send(), if there are substitutes */
-	uint32_t next_urgent;	       /* where the search in `urgent` goes on */
-	json *needs;		       /* of the next ticket; NULL: none is due */
+	struct bitset doubted; /* pending nodes of which at most the verdict has changed */
+	struct verdicts *verdicts;
+	uint32_t next_urgent; /* where the search in `urgent` goes on */
+	json *needs;	      /* of the next ticket; NULL: none is due */
 	int64_t ticket;
 	struct err trouble;
 	uint64_t sums[MIRROR_AREAS]; /* of the areas that are sent whole */
@@ -129,6 +130,9 @@ static bool reading_on_value(const char *name, const struct db_value *value, voi
 	/* No version of confluent has this attribute, and a bridge of a former release would pass it on. */
 	if (text_eq(name, "collective.preferredmanager"))
 		return true;
+	/* Confluent gets the verdict instead. */
+	if (text_eq(name, DB_CANDIDATES))
+		return true;
 	if (!row || (value->kind == DB_HIDDEN && value->len == 0) ||
 		(r->source->alone && text_eq(name, DB_MANAGER)))
 		return true;
@@ -157,6 +161,17 @@ static bool group_fits_a_list(const struct db *db, uint32_t group)
 	       !text_eq(name, "cryptvalue");
 }
 
+static void reading_add_verdict(struct reading *r, enum verdict verdict)
+{
+	CLEANUP(freep) char *placeholder = NULL;
+
+	if (verdict == VERDICT_SERVED)
+		return;
+	placeholder = xasprintf("%s%s", db_node_name(r->source->db, r->node),
+		verdict == VERDICT_NO_CANDIDATE ? MIRROR_UNSERVED_HERE : MIRROR_UNSERVED_NOW);
+	json_set_str(reading_add(r, DB_CANDIDATES), "value", placeholder);
+}
+
 static int view_print_node(
 	struct view *v, const struct view_source *source, uint32_t node, struct buf *b)
 {
@@ -173,13 +188,7 @@ static int view_print_node(
 	db_node_each(source->db, node, reading_on_value, &r);
 	if (source->alone)
 		json_set_str(reading_add(&r, DB_MANAGER), "value", source->alone);
-	if (v->candidates &&
-		deployment_is_offered(source->db, node, v->candidates, &v->substitutes)) {
-		json_remove(r.entry, DB_CANDIDATES);
-		json_set_str(reading_add(&r, DB_CANDIDATES), "value",
-			mirror_foreign_candidates(
-				db_node_name(source->db, node), source->supply->member));
-	}
+	reading_add_verdict(&r, v->nodes[node].verdict);
 	rc = json_print(r.entry, b);
 	json_wipe(r.entry);
 	buf_done(&r.text);
@@ -191,6 +200,9 @@ static void view_send_node(struct view *v, const struct view_source *source, uin
 	const struct db *db = source->db;
 	const char *name = bitset_has(db_nodes(db), number) ? db_node_name(db, number) : NULL;
 	struct buf b = BUF_INIT(ENTRY_MAX);
+	const enum verdict verdict = name ? verdicts_of(v->verdicts, db, number) : VERDICT_SERVED;
+	const bool doubted = bitset_has(&v->doubted, number);
+	const bool urgent = bitset_has(&v->urgent, number);
 	struct view_node *node;
 	uint32_t other;
 	uint64_t sum;
@@ -200,17 +212,21 @@ static void view_send_node(struct view *v, const struct view_source *source, uin
 		v->nodes[v->n_nodes] = (struct view_node){0};
 	}
 	node = &v->nodes[number];
-	v->hurries = bitset_has(&v->urgent, number);
 	bitset_remove(&v->pending, number);
 	bitset_remove(&v->urgent, number);
 	bitset_remove(&v->pass, number);
+	bitset_remove(&v->doubted, number);
+	if (doubted && verdict == node->verdict)
+		return;
 	bitset_remove(&v->failed, number);
+	v->hurries = urgent;
 	if (!text_eq(node->name, name)) {
 		if (node->name && !db_node_find(db, node->name, &other))
 			view_put(v, "put", MIRROR_NODES, node->name, NULL);
 		free(node->name);
 		*node = (struct view_node){.name = xstrdup_null(name)};
 	}
+	node->verdict = verdict;
 	if (name && view_print_node(v, source, number, &b) < 0) {
 		err_set(&v->trouble, 0, "the attributes of %s are too large for confluent", name);
 		bitset_add(&v->failed, number);
@@ -379,21 +395,19 @@ static void view_forget_nodes(struct view *v)
 	bitset_done(&v->urgent);
 	bitset_done(&v->pass);
 	bitset_done(&v->failed);
+	bitset_done(&v->doubted);
+	verdicts_free(TAKE(v->verdicts));
 }
 
-/* Adds the nodes to `touched` whose boots this member may have to give up or take back. */
-static void view_update_substitutes(
-	struct view *v, const struct view_source *source, struct bitset *touched)
+/* Queues the nodes that were sent, to have their verdicts compared. That costs far less than printing them. */
+static void view_doubt_verdicts(struct view *v, const struct db *db)
 {
-	uint32_t node;
+	CLEANUP(bitset_done) struct bitset sent = BITSET_INIT;
 
-	if (!source->substitutes || bitset_equal(&v->substitutes, source->substitutes))
-		return;
-	bitset_copy(&v->substitutes, source->substitutes);
-	bitset_foreach (node, db_nodes(source->db)) {
-		if (deployment_is_open(source->db, node))
-			bitset_add(touched, node);
-	}
+	bitset_copy(&sent, db_nodes(db));
+	bitset_subtract(&sent, &v->pending);
+	bitset_unite(&v->doubted, &sent);
+	bitset_unite(&v->pending, &sent);
 }
 
 void view_update(struct view *v, const struct view_source *source)
@@ -404,10 +418,10 @@ void view_update(struct view *v, const struct view_source *source)
 	bool groups;
 
 	v->updated = db_revision(source->db);
-	view_update_substitutes(v, source, &touched);
 	db_touched_urgently(source->db, &v->urgent);
 	if (anew) {
 		view_forget_nodes(v);
+		v->verdicts = verdicts_new();
 		v->listing = true;
 		v->alone = source->alone;
 		v->dropped = source->dropped;
@@ -415,6 +429,9 @@ void view_update(struct view *v, const struct view_source *source)
 	}
 	if (!v->dropped)
 		bitset_unite(&v->pending, anew ? db_nodes(source->db) : &touched);
+	bitset_subtract(&v->doubted, &touched);
+	if (verdicts_update(v->verdicts, source, &touched) && !v->dropped)
+		view_doubt_verdicts(v, source->db);
 	bitset_intersect(&v->urgent, &v->pending);
 	view_send_area(v, MIRROR_MEMBERS, source->members);
 	if (anew)
@@ -427,25 +444,11 @@ void view_update(struct view *v, const struct view_source *source)
 		v->passing = 0;
 }
 
-/* The groups of the node that has this member's name may make the member a candidate of other nodes. It must have their keys
- * by then, which are urgent, so that node is the last of its pass, and joins their queue. True: it has changed. */
-static bool view_find_own_node(
-	const struct view *v, const struct view_source *source, uint32_t *ret)
-{
-	return !v->listing && db_node_find(source->db, source->supply->member, ret) &&
-	       bitset_has(&v->pending, *ret);
-}
-
 static void view_end_pass(struct view *v, const struct view_source *source)
 {
 	int64_t revision = v->passing;
 	json *complete;
-	uint32_t own;
 
-	if (view_find_own_node(v, source, &own)) {
-		bitset_add(&v->urgent, own);
-		view_send_node(v, source, own);
-	}
 	v->passing = 0;
 	if (v->listing)
 		view_put(v, "end", MIRROR_NODES, NULL, NULL);
@@ -460,15 +463,13 @@ static void view_end_pass(struct view *v, const struct view_source *source)
 	v->send(complete, v->arg);
 }
 
-static bool view_send_some(struct view *v, const struct view_source *source)
+bool view_send(struct view *v, const struct view_source *source)
 {
-	uint32_t number = 0, own;
+	uint32_t number = 0;
 
 	if (!v->passing) {
 		v->passing = v->updated;
 		bitset_copy(&v->pass, &v->pending);
-		if (view_find_own_node(v, source, &own))
-			bitset_remove(&v->pass, own);
 	}
 	/* until its end, a listing does not show which nodes are gone */
 	if (v->needs && !v->listing)
@@ -486,25 +487,6 @@ static bool view_send_some(struct view *v, const struct view_source *source)
 	if (bitset_empty(&v->pass))
 		view_end_pass(v, source);
 	return !v->passing && v->complete == v->updated && bitset_empty(&v->pending) && !v->needs;
-}
-
-bool view_send(struct view *v, const struct view_source *source)
-{
-	CLEANUP(freep) const char **names = NULL;
-	bool complete;
-
-	if (!bitset_empty(&v->substitutes)) {
-		const json *member;
-		size_t n = 0;
-
-		names = xcalloc(json_count(source->members), sizeof(*names));
-		json_foreach (member, source->members)
-			names[n++] = json_name(member);
-		v->candidates = candidates_new(source->db, names, n);
-	}
-	complete = view_send_some(v, source);
-	candidates_free(TAKE(v->candidates));
-	return complete;
 }
 
 int64_t view_await(struct view *v, const json *needs)
@@ -528,6 +510,7 @@ bool view_awaits(const struct view *v)
 void view_retry(struct view *v)
 {
 	bitset_unite(&v->pending, &v->failed);
+	bitset_subtract(&v->doubted, &v->failed);
 }
 
 const char *view_trouble(const struct view *v)
@@ -576,7 +559,6 @@ void view_free(struct view *v)
 		return;
 	view_forget_nodes(v);
 	view_forget_groups(v);
-	bitset_done(&v->substitutes);
 	json_free(v->needs);
 	free(v);
 }

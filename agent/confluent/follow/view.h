@@ -1,7 +1,8 @@
 /*
  * struct view: tells the bridge what confluent is to have, as the messages `begin`, `put`, `end` and `complete`
  * (bridge/message.h). Each node has evaluated values and its list of groups, and groups have no attributes: confluent
- * computes inheritance and expressions differently. A new view lists everything, and afterwards only what changes.
+ * computes inheritance and expressions differently. In the place of its candidates, a node has this member's verdict
+ * (follow/verdict.h). A new view lists everything, and afterwards only what changes.
  *
  * Nodes are sent in passes. A pass has the nodes that had changed when it began, and ends with `complete` for that revision,
  * however much is written meanwhile. Nodes that are awaited or urgent do not wait for their pass.
@@ -25,7 +26,7 @@ struct view_source {
 	const struct db *db;
 	const struct supply_config *supply; /* opens secrets */
 	struct accounts *accounts;
-	const json *members; /* an empty object for each name */
+	const json *members; /* an empty object for each name, this member's among them */
 	/* While this member holds a stop, the others that can take its boots, by their positions in `members`. May be NULL. */
 	const struct bitset *substitutes;
 	const char *alone; /* the manager of all nodes; NULL: their attribute counts */

@@ -112,16 +112,13 @@ static void follower_on_version(const struct dialog_answer *answer, void *arg)
 	struct follower *f = arg;
 	const char *version = message_text(json_first(answer->frames), "version/value");
 	CLEANUP(freep) char *reason = xasprintf("confluent %.40s", version ? version : "");
-	bool members_as_nodes;
 
 	if (answer->rc < 0) {
 		loop_timer_after(f->again, ASK_AGAIN);
 		return;
 	}
 	f->from_v4 = !version || !text_starts(version, "3.");
-	/* Only late releases of version 3 answer a search if a candidate is no node. */
-	members_as_nodes = f->from_v4 || strverscmp(version, "3.14.4") < 0;
-	mirror_adapt(f->b->mirror, TAKE(f->attributes), members_as_nodes, f->from_v4);
+	mirror_adapt(f->b->mirror, TAKE(f->attributes), f->from_v4);
 	bridge_move(f->b, BRIDGE_FOLLOWING, reason);
 }
 

@@ -112,7 +112,6 @@ struct mirror {
 	bool allow_consoles;
 	enum mirror_service service;
 	json *attributes; /* NULL: not known yet */
-	bool members_as_nodes;
 	size_t refused, armed;
 	uint64_t borrows; /* calls of mirror_borrow() */
 	/* the call that is under way */
@@ -509,8 +508,6 @@ int mirror_put(
 			e->failures = 1;
 		}
 		mirror_touch(m, e);
-		if (area == MIRROR_MEMBERS)
-			mirror_touch(m, mirror_entry(m, MIRROR_NODES, name));
 	}
 	if (e)
 		e->listing = m->listings[area];
@@ -628,15 +625,10 @@ void mirror_inherit(struct mirror *m, const char *node)
 		e->given = xstrdup("{}");
 }
 
-void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, bool paced)
+void mirror_adapt(struct mirror *m, json *attributes, bool paced)
 {
-	struct entry *member;
-
 	json_free(m->attributes);
 	m->attributes = attributes;
-	m->members_as_nodes = members_as_nodes;
-	mirror_foreach (member, m, MIRROR_MEMBERS)
-		mirror_entry(m, MIRROR_NODES, member->name);
 	mirror_touch_nodes(m, false);
 	m->paced = paced;
 	mirror_pace_all(m);
@@ -745,13 +737,6 @@ bool mirror_has_method(const struct mirror *m, const char *node)
 	CLEANUP(json_wipep) json *wanted = entry_parse(e ? e->wanted : NULL);
 
 	return mirror_has_console(wanted);
-}
-
-bool mirror_is_placeholder(const struct mirror *m, const char *node)
-{
-	const struct entry *e = mirror_find(m, MIRROR_NODES, node);
-
-	return e && e->given && !e->wanted && mirror_find(m, MIRROR_MEMBERS, node);
 }
 
 /* ---- life ---- */
@@ -1280,19 +1265,15 @@ static bool node_keeps_its_key(const json *node)
 	       text_eq(message_text(node, APIKEY_ARMED "/value"), "continuous");
 }
 
-const char *mirror_foreign_candidates(const char *node, const char *member)
-{
-	return text_eq(node, member) ? MIRROR_LEADER : node;
-}
-
 /* Changes a node's view so that confluent serves it only as far as `service` allows. */
-static void view_limit_service(
-	const struct mirror *m, const struct entry *e, json *node, enum mirror_service service)
+static void view_limit_service(const struct entry *e, json *node, enum mirror_service service)
 {
+	CLEANUP(freep) char *nobody = NULL;
+
 	if (service == MIRROR_SERVES)
 		return;
-	json_set_str(view_replace(node, DB_CANDIDATES), "value",
-		mirror_foreign_candidates(e->name, m->member));
+	nobody = xasprintf("%s" MIRROR_UNSERVED_NOW, e->name);
+	json_set_str(view_replace(node, DB_CANDIDATES), "value", nobody);
 	/* A hash that is no string makes confluent's check of the key raise an exception. The node then gets a 500 and keeps
 	 * its key, whereas a 401 would make it discard the key. */
 	if (service == MIRROR_MUTE || !node_keeps_its_key(node))
@@ -1303,10 +1284,7 @@ static void view_limit_service(
  * confluent contain them. */
 static json *view_node(const struct mirror *m, const struct entry *e, bool loading)
 {
-	const struct entry *member = mirror_find(m, MIRROR_MEMBERS, e->name);
-	bool placeholder = m->members_as_nodes && member && member->wanted;
-	json *node = entry_parse(
-		e->wanted || !placeholder ? e->wanted : "{\"groups\":[\"" DB_EVERYTHING "\"]}");
+	json *node = entry_parse(e->wanted);
 	const char *manager = message_text(node, DB_MANAGER "/value");
 	bool unmanaged = !manager || !*manager;
 	bool borrowed = (unmanaged && e->referred) || (e->requested && !e->own);
@@ -1334,7 +1312,7 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 	if (mirror_has_console(node) && (!console || borrowed))
 		json_set_str(view_replace(node, MIRROR_CONSOLE), "value",
 			e->own && !loading ? MIRROR_CLOSED : "");
-	view_limit_service(m, e, node, loading ? MIRROR_MUTE : m->service);
+	view_limit_service(e, node, loading ? MIRROR_MUTE : m->service);
 	return node;
 }
 

@@ -81,10 +81,9 @@ int mirror_load(struct mirror *m, bool empty, struct buf *b) MUST_CHECK;
 void mirror_inherit(struct mirror *m, const char *node);
 /* The list of members that goes with the load. */
 json *mirror_members(const struct mirror *m);
-/* Takes `attributes`, an object with the names that this confluent knows. members_as_nodes: it evaluates candidates only if
- * all of them are nodes. paced: its IPMI consoles have to reconnect in rounds: now, after mirror_reopen(), when
- * they are allowed again, and when many nodes come from other members. */
-void mirror_adapt(struct mirror *m, json *attributes, bool members_as_nodes, bool paced);
+/* Takes `attributes`, an object with the names that this confluent knows. paced: its IPMI consoles have to reconnect in
+ * rounds: now, after mirror_reopen(), when they are allowed again, and when many nodes come from other members. */
+void mirror_adapt(struct mirror *m, json *attributes, bool paced);
 
 /* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */
 json *mirror_next(struct mirror *m, usec_t now);
@@ -142,11 +141,5 @@ bool mirror_is_requested(const struct mirror *m, const char *node);
 bool mirror_has_given(const struct mirror *m, const char *node, const char *attribute);
 /* True: the node has a console.method in the database, whatever confluent has been given. */
 bool mirror_has_method(const struct mirror *m, const char *node);
-/* True: confluent has this node only because it is a member. */
-bool mirror_is_placeholder(const struct mirror *m, const char *node);
-
-/* Returns candidates for the node that are valid in every version of confluent, and lack this member. Its confluent then
- * offers the node no boot, and answers no search. */
-const char *mirror_foreign_candidates(const char *node, const char *member);
 
 #endif

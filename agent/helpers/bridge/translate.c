@@ -84,8 +84,7 @@ static int work_add(struct work *w, const char *operation, const char *name, con
 	int rc = work_check_name(w, name);
 	bool joins;
 
-	if (rc < 0 || (work_on_nodes(w) && !text_eq(operation, "create") &&
-			      mirror_is_placeholder(w->mirror, name))) {
+	if (rc < 0) {
 		json_wipe(parameters);
 		return rc;
 	}
@@ -214,6 +213,18 @@ static json *work_operation(struct work *w, const char *operation)
 	return arguments;
 }
 
+/* True: a client sends back what confluent shows in the place of this node's candidates: null, or a placeholder. Storing that
+ * would replace the real ones. An empty string is a change, as is clearing the attribute. */
+static bool is_shown_verdict(const char *node, const json *item)
+{
+	const json *value = json_is_object(item) ? json_get(item, "value") : item;
+	const char *rest = json_text(value) ? text_after(json_text(value), node) : NULL;
+
+	if (json_get(item, "expression"))
+		return false;
+	return json_is_null(value) || (rest && text_starts(rest, MIRROR_UNSERVED));
+}
+
 static json *work_parameters(struct work *w, const json *attributes, bool claim)
 {
 	json *parameters = json_new_object();
@@ -224,6 +235,8 @@ static json *work_parameters(struct work *w, const json *attributes, bool claim)
 		const struct attribute *row = name ? attribute_find(name) : NULL;
 
 		if (!name || json_is_null(at) || (claim && text_eq(name, DB_MANAGER)))
+			continue;
+		if (text_eq(name, DB_CANDIDATES) && is_shown_verdict(json_name(attributes), at))
 			continue;
 		work_note_attribute(w, name);
 		if (!row || row->kind == ATTRIBUTE_LIST || row->kind == ATTRIBUTE_NODERANGE)

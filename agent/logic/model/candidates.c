@@ -21,6 +21,8 @@
 #include "noderange/noderange.h"
 
 #define UNKNOWN_BYTES_MAX (CANDIDATES_UNKNOWN_MAX * (NAME_MAX_LEN + 1))
+/* A cache that lasts keeps the texts that no node has any more. */
+#define SPARE_TEXTS 256
 
 /* ---- the members ---- */
 
@@ -237,6 +239,33 @@ int candidates_evaluate(const struct db *db, const char *const *names, size_t n,
 	return rc;
 }
 
+/* ---- following the database ---- */
+
+/* A text may name the groups of a node that has a member's name, and filter by that node's attributes. */
+bool candidates_basis_update(struct candidates_basis *basis, const struct db *db,
+	const char *const *members, size_t n, const struct bitset *touched)
+{
+	bool changed = basis->group_changes != db_group_changes(db);
+	uint32_t node;
+
+	basis->group_changes = db_group_changes(db);
+	bitset_intersect(&basis->member_nodes, touched);
+	changed |= !bitset_empty(&basis->member_nodes);
+	bitset_reset(&basis->member_nodes);
+	for (size_t i = 0; i < n; i++) {
+		if (!db_node_find(db, members[i], &node))
+			continue;
+		bitset_add(&basis->member_nodes, node);
+		changed |= bitset_has(touched, node);
+	}
+	return changed;
+}
+
+void candidates_basis_done(struct candidates_basis *basis)
+{
+	bitset_done(&basis->member_nodes);
+}
+
 /* ---- the node's text ---- */
 
 static bool candidates_blank(const char *text)
@@ -381,6 +410,41 @@ const struct bitset *candidates_of(
 	if (why)
 		*why = reason;
 	return set;
+}
+
+bool candidates_refresh(struct candidates *c)
+{
+	CLEANUP(bitset_done) struct bitset former = BITSET_INIT;
+	bool changed = false;
+
+	for (struct table_link *at = NULL; (at = table_each(&c->entries, at));) {
+		struct entry *entry = table_entry(at, struct entry, link);
+
+		if (entry->broken)
+			continue;
+		bitset_copy(&former, &entry->set);
+		c->bytes -= entry->unknown ? strlen(entry->unknown) : 0;
+		free(TAKE(entry->why));
+		free(TAKE(entry->unknown));
+		candidates_entry_fill(c, entry);
+		changed |= !bitset_equal(&former, &entry->set);
+	}
+	c->last_unknown = NULL;
+	return changed;
+}
+
+bool candidates_is_crowded(const struct candidates *c)
+{
+	return c->bytes > CANDIDATES_CACHE_MAX ||
+	       c->entries.count > bitset_count(db_nodes(c->db)) + SPARE_TEXTS;
+}
+
+bool candidates_admit(struct candidates *c, uint32_t node, uint32_t member)
+{
+	const char *text;
+	const struct bitset *set = candidates_of(c, node, &text, NULL);
+
+	return set ? bitset_has(set, member) : !*text;
 }
 
 const char *candidates_last_unknown(const struct candidates *c)

@@ -40,10 +40,23 @@
 int candidates_evaluate(const struct db *db, const char *const *members, size_t n, const char *text,
 	struct bitset *ret, struct buf *unknown, struct err *err) MUST_CHECK;
 
+/* ---- following the database ---- */
+
+/* What a text's candidates depend on, beside the names of the members. It begins as zeros. */
+struct candidates_basis {
+	struct bitset member_nodes;
+	uint64_t group_changes;
+};
+
+/* touched: the nodes that have changed since the last call. True: a text may have other candidates than at that call. */
+bool candidates_basis_update(struct candidates_basis *basis, const struct db *db,
+	const char *const *members, size_t n, const struct bitset *touched);
+void candidates_basis_done(struct candidates_basis *basis);
+
 /* ---- a cache for many nodes ---- */
 
 /* Equal texts are evaluated once. Use one cache for one revision of one database: a text that is in
- * the cache is not evaluated again when the database changes. */
+ * the cache is not evaluated again when the database changes, unless by candidates_refresh(). */
 
 /* The ceiling of one cache. Nodes whose text does not fit have no candidates, and candidates_of()
  * says why. */
@@ -61,6 +74,12 @@ DEFINE_CLEANUP(struct candidates *, candidates_free)
  * NULL. */
 const struct bitset *candidates_of(
 	struct candidates *c, uint32_t node, const char **ret_text, const char **why);
+/* Evaluates all texts again, which ends the life of each `why`. True: one of them has other candidates now. */
+bool candidates_refresh(struct candidates *c);
+/* True: the cache is full, or has many more texts than there are nodes. */
+bool candidates_is_crowded(const struct candidates *c);
+/* True: the member with this index is a candidate of the node, or candidates_of() has no text for it. */
+bool candidates_admit(struct candidates *c, uint32_t node, uint32_t member);
 /* The unknown names, with commas, in the text of the last candidates_of(); NULL: there are none. */
 const char *candidates_last_unknown(const struct candidates *c);
 

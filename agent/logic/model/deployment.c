@@ -96,15 +96,12 @@ bool deployment_allows_pxe(const struct db *db, uint32_t node)
 bool deployment_is_offered(const struct db *db, uint32_t node, struct candidates *candidates,
 	const struct bitset *members)
 {
-	const struct bitset *named;
-	const char *text;
 	uint32_t member;
 
 	if (!set_at(db, node, DEPLOYMENT_PENDING))
 		return false;
-	named = candidates_of(candidates, node, &text, NULL);
 	bitset_foreach (member, members) {
-		if (named ? bitset_has(named, member) : !*text)
+		if (candidates_admit(candidates, node, member))
 			return true;
 	}
 	return false;

@@ -10,6 +10,11 @@
 #define MIRROR_LEADER_ADDRESS "127.13.0.1"
 /* The attribute that one node of each call gets, with the number of the call. */
 #define MIRROR_MARK "custom.collective.mark"
+/* After the node's name, these make its candidates on a confluent that must not serve it: a noderange that selects nothing, is
+ * valid in every version, and costs no search of the other nodes. The web interface shows it. */
+#define MIRROR_UNSERVED	     "@~not-served-"
+#define MIRROR_UNSERVED_HERE MIRROR_UNSERVED "by-this-member"
+#define MIRROR_UNSERVED_NOW  MIRROR_UNSERVED "at-the-moment"
 /* The console.method of a console that has to be closed. Confluent shows it to the console's users, and appends "is not a
  * supported plugin". For an empty value it would advise them to set the attribute. */
 #define MIRROR_CLOSED                                                                              \

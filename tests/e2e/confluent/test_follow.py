@@ -408,11 +408,37 @@ def test_a_key_is_handed_out_once_however_many_members_are_asked(following):
 
 
 def test_only_candidates_offer_and_answer_the_search(following):
-    arm(following, "c1", "collective.managercandidates=mgt2,mgt3")
+    def served_by(*members):
+        following.serving()
+        for step in ("offer", "search"):
+            assert tuple(server.title for server in following.servers if node.step(step, server)) == members, step
+
+    arm(following, "c1", "collective.managercandidates=mgt2,mgt3,spare")
     node = installer(following, "c1")
-    for step in ("offer", "search"):
-        assert [node.step(step, server) for server in following.servers] == [False, True, True]
+    served_by("mgt2", "mgt3")
+    following.run("nodegroupdefine heads")
+    following.run("nodedefine mgt1,mgt2 groups=heads")
+    following.run("nodeattrib c1 collective.managercandidates=heads,spare")
+    served_by("mgt1", "mgt2")
+    following.run("noderemove mgt1,mgt2")
+    served_by()
     following.run("noderemove c1")
+    following.run("nodegroupremove heads")
+
+
+def test_a_member_that_is_no_node_is_none_in_confluent(following, server):
+    following.serving()
+    assert sorted(server.state()["nodes"]) == sorted(following.run("nodelist").split())
+    assert server.control("write", SET, None, {"mgt1": {"info.note": "x"}}, False)[0] == "ValueError"
+
+
+def test_a_write_that_sends_back_what_confluent_shows_keeps_the_candidates(following, server):
+    following.run("nodedefine c2 collective.managercandidates=mgt1")
+    following.serving()
+    shown = {"collective.managercandidates": {"value": server.value("c2", "collective.managercandidates")}}
+    assert server.control("write", SET, None, {"c2": shown | {"info.note": "edited"}}, False) is None
+    assert [following.stored("c2", name) for name in (*shown, "info.note")] == ["mgt1", "edited"]
+    following.run("noderemove c2")
 
 
 def test_the_key_of_an_identity_image_and_a_state_reach_all_members(following, server):

@@ -83,6 +83,14 @@ def state():
         "connected": sorted(one.node for one in handlers if one.connectstate == "connected")}
 
 
+def expand_candidates(names, config):
+    """An agent of release 0.9.0 passes on names that are no nodes."""
+    try:
+        return noderange.NodeRange(names, config).nodes
+    except Exception:
+        return noderange.NodeRange(names).nodes
+
+
 def should_answer(node, step):
     """Whether an answer to the node's DHCP request or search is worth a long wait."""
     config = configmanager.ConfigManager(None)
@@ -93,7 +101,7 @@ def should_answer(node, step):
         return bool(profile[0] if isinstance(profile, tuple) else profile)
     candidates = config.get_node_attributes(node, "collective.managercandidates").get(node, {})
     names = candidates.get("collective.managercandidates", {}).get("value")
-    return has_quorum() and (not names or manager.get_myname() in noderange.NodeRange(names).nodes)
+    return has_quorum() and (not names or manager.get_myname() in expand_candidates(names, config))
 
 
 def disconnect():

@@ -181,10 +181,15 @@ class Server:
 
     def muted_nodes(self):
         """Those that still have a placeholder with which the bridge keeps confluent from serving them."""
+        def is_muted(name, node):
+            candidates = node.get("collective.managercandidates", {}).get("value")
+            # In release 0.9.0 that placeholder is the node's name.
+            return (node.get("crypted.selfapikey", {}).get("hashvalue") is True or
+                    candidates == f"{name}@~not-served-at-the-moment" or
+                    (candidates == name and name not in state["members"]))
+
         state = self.state()
-        return [name for name, node in state["nodes"].items()
-                if node.get("crypted.selfapikey", {}).get("hashvalue") is True or
-                (name not in state["members"] and node.get("collective.managercandidates", {}).get("value") == name)]
+        return [name for name, node in state["nodes"].items() if is_muted(name, node)]
 
     def has(self, node, attribute, value):
         """Waits for that."""

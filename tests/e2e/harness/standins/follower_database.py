@@ -4,6 +4,7 @@ import base64
 import copy
 import hashlib
 import json
+import re
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
@@ -63,6 +64,9 @@ class Database:
     def expand(self, noderange):
         if noderange in self.data["nodegroups"]:
             return sorted(n for n, entry in self.nodes.items() if noderange in entry["groups"])
+        if "@~" in noderange:
+            names, pattern = noderange.split("@~", 1)
+            return [name for name in self.expand(names) if re.search(pattern, name)]
         if "=" in noderange:
             attribute, value = noderange.split("=", 1)
             return sorted(n for n in self.nodes if self.value(n, attribute) == value)

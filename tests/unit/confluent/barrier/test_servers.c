@@ -94,6 +94,21 @@ START_TEST(a_node_without_usable_candidates_has_all_members)
 }
 END_TEST
 
+START_TEST(the_member_that_takes_the_place_of_a_deleted_one_on_a_page_is_a_server)
+{
+	CLEANUP(bitset_done) struct bitset present = BITSET_INIT;
+
+	put("nodes/n1/" DB_CANDIDATES, "sn[1:3]>1");
+	confirm_all();
+	expect("n1", "sn1");
+	bitset_add(&present, MGT1);
+	bitset_add(&present, SN2);
+	bitset_add(&present, SN3);
+	servers_set_present(s, &present);
+	expect("n1", "sn1 sn2");
+}
+END_TEST
+
 START_TEST(a_former_candidate_counts_until_it_has_confirmed)
 {
 	put("groups/rack1/" DB_CANDIDATES, "sn2,mgt1");
@@ -176,6 +191,8 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, the_servers_are_the_candidates_and_the_manager);
 	tcase_add_loop_test(
 		tcase, a_node_without_usable_candidates_has_all_members, 0, ARRAY_SIZE(unusable));
+	tcase_add_test(
+		tcase, the_member_that_takes_the_place_of_a_deleted_one_on_a_page_is_a_server);
 	tcase_add_test(tcase, a_former_candidate_counts_until_it_has_confirmed);
 	tcase_add_loop_test(tcase, candidates_follow_the_groups_that_they_name, 0, 2);
 	tcase_add_test(tcase, former_candidates_belong_to_the_name_of_a_removed_node);

@@ -8,12 +8,14 @@
 #include <string.h>
 
 #include "accounts/accounts.h"
+#include "base/bitset.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
 #include "bridge/status.h"
 #include "hardware/supply.h"
 #include "model/db.h"
+#include "model/placeholders.h"
 #include "tests/lib/suite.h"
 
 #define NODES 200
@@ -21,7 +23,7 @@
 static struct db *db;
 static struct view *view;
 static struct view_source source;
-static json *sent;
+static json *sent, *members;
 static bool has_key;
 
 static int on_open(const char *key UNUSED, const char *text UNUSED, size_t len UNUSED, char **ret,
@@ -113,7 +115,11 @@ static void setup(void)
 	static const struct supply_config supply = {.member = "mgt1", .open = on_open};
 
 	db = db_new(1);
-	source = (struct view_source){.db = db, .supply = &supply, .accounts = accounts_new()};
+	members = json_new_object();
+	json_set(members, "mgt2", json_new_object());
+	json_set(members, "mgt1", json_new_object());
+	source = (struct view_source){
+		.db = db, .supply = &supply, .accounts = accounts_new(), .members = members};
 	for (unsigned i = 0; i < NODES; i++) {
 		CLEANUP(freep) char *key = xasprintf("nodes/n%u/groups", i);
 
@@ -129,6 +135,7 @@ static void teardown(void)
 	accounts_free(source.accounts);
 	db_free(db);
 	json_free(TAKE(sent));
+	json_free(members);
 }
 
 START_TEST(it_lists_everything_and_then_only_changes)
@@ -281,21 +288,165 @@ START_TEST(a_secret_follows_when_it_can_be_opened)
 }
 END_TEST
 
-START_TEST(the_keys_of_a_pass_precede_the_groups_of_the_own_node)
-{
-	write_key("nodes/n0/groups", NULL);
-	write_key("nodes/mgt1/groups", "");
-	write_key("groups/service/noderange", "");
-	send_all();
-	for (unsigned i = 1; i < NODES; i++) {
-		CLEANUP(freep) char *key = xasprintf("nodes/n%u/crypted.selfapikey", i);
+#define SERVED "{\"groups\":[\"everything\"]}"
+#define UNSERVED(node, why)                                                                        \
+	"{\"groups\":[\"everything\"],\"" DB_CANDIDATES "\":{\"value\":\"" node why "\"}}"
 
-		write_key(key, "$5$salt$hash");
-	}
-	write_key("nodes/mgt1/groups", "service");
+static const char *entry_of(const char *node)
+{
+	return message_text(find("put", node), "entry");
+}
+
+/* The node mgt1 is in the group heads. The member mgt2 is no node, and mgt3 is unknown. */
+static const struct {
+	const char *candidates;
+	bool served;
+} verdicts[] = {
+	{"", true},
+	{" ", true},
+	{"{nosuch}", true},
+	{"mgt1,mgt2", true},
+	{"mgt[1:3]", true},
+	{"mgt{n1}", true},
+	{"heads,spare", true},
+	{"~^mgt", true},
+	{"mgt2", false},
+	{"mgt[1:3],-heads", false},
+	{"spare", false},
+	{"n1", false},
+	{"mgt1,(", false},
+};
+
+static void define_heads(void)
+{
+	write_key("groups/heads/noderange", "");
+	write_key("nodes/mgt1/groups", "heads");
+}
+
+START_TEST(a_node_has_the_verdict_in_the_place_of_its_candidates)
+{
+	define_heads();
+	write_key("nodes/n1/" DB_CANDIDATES, verdicts[_i].candidates);
 	send_all();
-	ck_assert(message_flag(find("put", "mgt1"), "urgent"));
-	ck_assert_ptr_eq(json_next(find("put", "mgt1")), find("complete", NULL));
+	ck_assert_str_eq(entry_of("n1"),
+		verdicts[_i].served ? SERVED : UNSERVED("n1", MIRROR_UNSERVED_HERE));
+}
+END_TEST
+
+/* Each of these changes ends mgt1's candidacy, and leaves the node alone. */
+static const struct {
+	const char *candidates, *key, *value;
+} losses[] = {
+	{"heads", "nodes/mgt1/groups", ""},
+	{"heads", "nodes/mgt1/groups", NULL},
+	{"heads", "groups/heads/noderange", NULL},
+	{"first", "groups/first/noderange", "mgt2"},
+	{"location.rack=1", "groups/heads/location.rack", "2"},
+};
+
+START_TEST(a_verdict_changes_before_its_revision_is_complete)
+{
+	define_heads();
+	write_key("groups/first/noderange", "mgt1");
+	write_key("groups/heads/location.rack", "1");
+	write_key("nodes/n199/" DB_CANDIDATES, losses[_i].candidates);
+	send_all();
+	ck_assert_str_eq(entry_of("n199"), SERVED);
+	write_key(losses[_i].key, losses[_i].value);
+	send_all();
+	ck_assert_str_eq(entry_of("n199"), UNSERVED("n199", MIRROR_UNSERVED_HERE));
+	ck_assert(precedes(find("put", "n199"), find("complete", NULL)));
+	ck_assert_ptr_null(find("put", "n0"));
+}
+END_TEST
+
+START_TEST(a_change_that_alters_no_candidates_costs_no_pass)
+{
+	define_heads();
+	write_key("groups/everything/" DB_CANDIDATES, "heads,spare");
+	send_all();
+	write_key("groups/spare/noderange", "");
+	ck_assert(turn());
+	write_key("nodes/mgt1/location.u", "1");
+	ck_assert(turn());
+}
+END_TEST
+
+START_TEST(a_verdict_follows_its_group_after_old_texts_were_dropped)
+{
+	define_heads();
+	write_key("nodes/n199/" DB_CANDIDATES, "heads");
+	for (unsigned i = 0; i < 3 * NODES; i++) {
+		CLEANUP(freep) char *text = xasprintf("spare%u", i);
+
+		write_key("nodes/n0/" DB_CANDIDATES, text);
+		send_all();
+	}
+	write_key("nodes/mgt1/groups", "");
+	send_all();
+	ck_assert_pstr_eq(entry_of("n199"), UNSERVED("n199", MIRROR_UNSERVED_HERE));
+}
+END_TEST
+
+START_TEST(a_verdict_follows_the_members)
+{
+	write_key("nodes/n1/" DB_CANDIDATES, "mgt[0:2]>1");
+	send_all();
+	ck_assert_str_eq(entry_of("n1"), SERVED);
+	json_set(members, "mgt0", json_new_object());
+	send_all();
+	ck_assert_str_eq(entry_of("n1"), UNSERVED("n1", MIRROR_UNSERVED_HERE));
+	json_remove(members, "mgt0");
+	json_remove(members, "mgt2");
+	send_all();
+	ck_assert_str_eq(entry_of("n1"), SERVED);
+}
+END_TEST
+
+START_TEST(a_member_that_becomes_a_candidate_gets_the_key_with_its_verdict)
+{
+	write_key("nodes/n199/" DB_CANDIDATES, "heads");
+	send_all();
+	write_key("nodes/n199/crypted.selfapikey", "$5$salt$hash");
+	define_heads();
+	send_all();
+	ck_assert_ptr_nonnull(strstr(entry_of("n199"), "$5$salt$hash"));
+	ck_assert_ptr_null(strstr(entry_of("n199"), DB_CANDIDATES));
+}
+END_TEST
+
+START_TEST(a_check_of_the_verdicts_opens_no_secret_and_loses_no_change)
+{
+	has_key = true;
+	write_key("nodes/n1/secret.snmpcommunity", "sealed:1:AAAA");
+	write_key("nodes/n2/" DB_CANDIDATES, "heads");
+	send_all();
+	has_key = false;
+	define_heads();
+	ck_assert(!turn());
+	write_key("nodes/n199/location.u", "7");
+	send_all();
+	ck_assert_ptr_null(view_trouble(view));
+	ck_assert_ptr_nonnull(strstr(entry_of("n199"), "location.u"));
+}
+END_TEST
+
+START_TEST(a_member_that_stops_leaves_a_boot_only_to_another_candidate)
+{
+	CLEANUP(bitset_done) struct bitset substitutes = BITSET_INIT;
+
+	write_key("nodes/n1/deployment.pendingprofile", "el9");
+	write_key("nodes/n2/deployment.pendingprofile", "el9");
+	write_key("nodes/n2/" DB_CANDIDATES, "mgt1");
+	source.substitutes = &substitutes;
+	send_all();
+	bitset_add(&substitutes, 0);
+	send_all();
+	ck_assert_ptr_nonnull(strstr(entry_of("n1"), MIRROR_UNSERVED_NOW));
+	ck_assert(!find("put", "n2") && !find("put", "n3"));
+	bitset_reset(&substitutes);
+	send_all();
+	ck_assert_ptr_null(strstr(entry_of("n1"), DB_CANDIDATES));
 }
 END_TEST
 
@@ -314,7 +465,16 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, only_changed_groups_are_sent);
 	tcase_add_test(tcase, a_request_waits_only_for_its_node);
 	tcase_add_test(tcase, a_secret_follows_when_it_can_be_opened);
-	tcase_add_test(tcase, the_keys_of_a_pass_precede_the_groups_of_the_own_node);
+	tcase_add_loop_test(tcase, a_node_has_the_verdict_in_the_place_of_its_candidates, 0,
+		ARRAY_SIZE(verdicts));
+	tcase_add_loop_test(
+		tcase, a_verdict_changes_before_its_revision_is_complete, 0, ARRAY_SIZE(losses));
+	tcase_add_test(tcase, a_change_that_alters_no_candidates_costs_no_pass);
+	tcase_add_test(tcase, a_verdict_follows_its_group_after_old_texts_were_dropped);
+	tcase_add_test(tcase, a_verdict_follows_the_members);
+	tcase_add_test(tcase, a_member_that_becomes_a_candidate_gets_the_key_with_its_verdict);
+	tcase_add_test(tcase, a_check_of_the_verdicts_opens_no_secret_and_loses_no_change);
+	tcase_add_test(tcase, a_member_that_stops_leaves_a_boot_only_to_another_candidate);
 	suite_add_tcase(suite, tcase);
 	return suite;
 }

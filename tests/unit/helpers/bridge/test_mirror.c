@@ -243,7 +243,7 @@ START_TEST(a_load_serves_nobody_until_calls_allow_it)
 	put(MIRROR_USERS, "a b", "{\"role\":\"Operator\",\"webauthid\":\"x\"}");
 	load(false);
 	ck_assert_str_eq(value("n1", "console.method"), "");
-	ck_assert_str_eq(value("n1", "collective.managercandidates"), "n1");
+	ck_assert_str_eq(value("n1", "collective.managercandidates"), "n1" MIRROR_UNSERVED_NOW);
 	ck_assert(message_flag(confluent, "nodes/n1/crypted.selfapikey/hashvalue"));
 	ck_assert_ptr_null(value("n1", "deployment.storage"));
 	ck_assert_ptr_null(json_at(confluent, "users/a b"));
@@ -411,7 +411,7 @@ END_TEST
 
 static void take_over(int nodes, bool paced)
 {
-	mirror_adapt(m, NULL, false, paced);
+	mirror_adapt(m, NULL, paced);
 	put_nodes(nodes, "{" OTHER "," IPMI "}");
 	settle();
 	put_nodes(nodes, "{" OWN "," IPMI "}");
@@ -444,7 +444,7 @@ static void inherit_consoles(int nodes)
 	put_nodes(nodes, "{" OWN "," IPMI "}");
 	mirror_inherit(m, "n1");
 	load(false);
-	mirror_adapt(m, NULL, false, true);
+	mirror_adapt(m, NULL, true);
 	settle();
 }
 
@@ -517,7 +517,7 @@ START_TEST(a_node_is_served_while_its_console_waits_untouched)
 
 	put_nodes(2, "{" OWN "," IPMI ",\"crypted.selfapikey\":{\"hashvalue\":\"x\"}}");
 	load(false);
-	mirror_adapt(m, NULL, false, true);
+	mirror_adapt(m, NULL, true);
 	/* These two calls are for the node of the first round. */
 	ck_assert(step());
 	ck_assert(step());
@@ -621,14 +621,11 @@ START_TEST(the_view_fits_the_version)
 	put(MIRROR_NODES, "n1",
 		"{\"net.a.mtu\":{\"value\":\"9000\"},\"info.note\":{\"value\":\"x\"},\"custom.a\":{"
 		"\"value\":\"y\"}}");
-	mirror_adapt(m, parse("{\"net.mtu\":null}"), true, false);
+	mirror_adapt(m, parse("{\"net.mtu\":null}"), false);
 	settle();
 	ck_assert_str_eq(value("n1", "net.a.mtu"), "9000");
 	ck_assert_str_eq(value("n1", "custom.a"), "y");
 	ck_assert_ptr_null(value("n1", "info.note"));
-	ck_assert(mirror_is_placeholder(m, "mgt2"));
-	put(MIRROR_MEMBERS, "mgt2", NULL);
-	settle();
 	ck_assert_ptr_null(json_at(confluent, "nodes/mgt2"));
 }
 END_TEST
@@ -1107,7 +1104,7 @@ START_TEST(without_a_lease_only_a_node_that_keeps_its_key_is_answered)
 	put(MIRROR_NODES, "n1", installers[_i].entry);
 	mirror_allow(m, true, MIRROR_ANSWERS);
 	settle();
-	ck_assert_str_eq(value("n1", "collective.managercandidates"), "n1");
+	ck_assert_str_eq(value("n1", "collective.managercandidates"), "n1" MIRROR_UNSERVED_NOW);
 	ck_assert(message_flag(confluent, "nodes/n1/crypted.selfapikey/hashvalue") !=
 		  installers[_i].answered);
 	mirror_allow(m, true, MIRROR_MUTE);
@@ -1128,7 +1125,7 @@ START_TEST(a_node_that_confluent_has_as_pending_is_the_first_to_get_no_offer)
 	mirror_allow(m, true, MIRROR_ANSWERS);
 	ck_assert(!mirror_progress(m).deploying_switched);
 	ck_assert(step() && step());
-	ck_assert_str_eq(value("n700", "collective.managercandidates"), "n700");
+	ck_assert_str_eq(value("n700", "collective.managercandidates"), "n700" MIRROR_UNSERVED_NOW);
 	ck_assert(mirror_progress(m).deploying_switched && !mirror_progress(m).switched);
 }
 END_TEST

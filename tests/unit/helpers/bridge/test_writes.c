@@ -11,12 +11,13 @@
 #include "tests/unit/access/api/fake_database.h"
 #include "wire/frame.h"
 
-/* In the table ' stands for ", ~ for the byte 0xff and ^ for NUL. */
+/* In the table ' stands for ", ~ for the byte 0xff, ^ for NUL, and ` for a real tilde. */
 #define NODE_SET(name, item)                                                                       \
 	"set_node_attributes", "{'n1':{'" name "':" item "}},false", "nodes/n1/" name
 #define GROUP_SET(name, item)                                                                      \
 	"set_group_attributes", "{'rack1':{'" name "':" item "}},false", "groups/rack1/" name
-#define STATE(item) NODE_SET("deployment.state", item)
+#define CANDIDATES(value) NODE_SET("collective.managercandidates", value)
+#define STATE(item)	  NODE_SET("deployment.state", item)
 
 static const struct {
 	const char *function, *args, *key;
@@ -67,6 +68,13 @@ static const struct {
 	{"set_node_attributes", "{'n1':{'bmc':'b\\u0085'}},false",
 		"nodes/n1/hardwaremanagement.manager", "b"},
 	{NODE_SET("custom.collective.mark", "'x'"), NULL},
+	/* what confluent shows in the place of the candidates comes back */
+	{CANDIDATES("{'value':null}"), NULL},
+	{CANDIDATES("{'value':'n1@`not-served-by-this-member'}"), NULL},
+	{CANDIDATES("'n1@`not-served-at-the-moment'"), NULL},
+	{CANDIDATES("''"), ""},
+	{CANDIDATES("{'value':'mgt1'}"), "mgt1"},
+	{CANDIDATES("{'value':null,'expression':'mgt{n1}'}"), "mgt{n1}"},
 	{"clear_node_attributes", "['n1'],['id.index','no.such','deployment.lock','info.note']",
 		"nodes/n1/deployment.lock", NULL},
 	{"clear_group_attributes", "'rack1',['location.room']", "groups/rack1/location.room", NULL},
@@ -89,7 +97,7 @@ static void set_up(void)
 	fake_start(&client);
 	mirror = mirror_new("mgt1", "", &(struct hash_key){1, 2});
 	json_set_null(known, "future.level");
-	mirror_adapt(mirror, known, false, false);
+	mirror_adapt(mirror, known, false);
 }
 
 static void tear_down(void)
@@ -142,6 +150,7 @@ static void call(const char *function, const char *args, struct err *err)
 		replace(packed.data + PACK_HEADER, packed.len - PACK_HEADER, '~', '\xff');
 		replace(packed.data + PACK_HEADER, packed.len - PACK_HEADER, '^', '\0');
 	}
+	replace(packed.data + PACK_HEADER, packed.len - PACK_HEADER, '`', '~');
 	ck_assert_int_eq(pack_take(&packed, &received, NULL), 1);
 	if (translate(received, "mgt1", mirror, &t, err) < 0)
 		return;
