@@ -1,5 +1,6 @@
 """Starts confluent once, as the benchmarks do. Exits with 1 and says why if they could not use it."""
 
+import importlib.util
 import os
 import pathlib
 import shutil
@@ -39,6 +40,8 @@ def main() -> None:
         sys.exit("the benchmarks with confluent need root: run them as root, or without CONFLUENT")
     if absent := [tool for tool in TOOLS if not shutil.which(tool)]:
         sys.exit(f"the benchmarks with confluent need these programs in PATH: {', '.join(absent)}")
+    if not importlib.util.find_spec("_gdbm"):
+        sys.exit("the benchmarks with confluent need Python's module dbm.gnu: install python3-gdbm")
     sys.exit(in_namespaces().returncode)
 
 

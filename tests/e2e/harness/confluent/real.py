@@ -15,6 +15,7 @@ Each server is a host on a wire (netns.py) with a mount namespace, so this host'
 The nodes that Site.start() defines have simulated BMCs; site.confluents.bmc() makes another one."""
 
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -104,6 +105,24 @@ def version(folder=CONFLUENT):
     return re.search(r"__version__ = ['\"](.*)['\"]", text)[1]
 
 
+def shipped_unit(folder=CONFLUENT):
+    """The text of its confluent.service: in that folder, or where the package that has installed the folder puts it."""
+    own = pathlib.Path(folder, "confluent.service")
+    packaged = pathlib.Path(folder, "../../usr/lib/systemd/system/confluent.service")
+    for path in (own, packaged):
+        if path.exists():
+            return path.read_text(encoding="utf-8")
+    pytest.fail(f"confluent's unit is neither {own} nor {packaged.resolve()}: copy it from confluent_server/systemd "
+                "in the source of that version", pytrace=False)
+
+
+@functools.cache
+def require_gdbm():
+    """Without it, Python falls back to a database with other files and without locks, which sites don't have."""
+    if subprocess.run([*ENVIRONMENT, "python3", "-c", "import dbm.gnu"], capture_output=True, check=False).returncode:
+        pytest.fail("the real confluent needs Python's module dbm.gnu: install python3-gdbm", pytrace=False)
+
+
 def is_older_than(*numbers):
     """False for the stand-in."""
     return bool(CONFLUENT) and tuple(map(int, re.findall(r"\d+", version()))) < numbers
@@ -153,6 +172,7 @@ class System:
     def __init__(self, host, folder):
         if reason := why_not():
             missing(reason)
+        require_gdbm()
         self.host = host
         os.makedirs(folder)
         # pylint: disable=consider-using-with

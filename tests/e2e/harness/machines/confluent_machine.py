@@ -10,11 +10,12 @@ import pathlib
 import shutil
 import socketserver
 import subprocess
+import sys
 import tempfile
 
 from .. import EVENTUALLY
 from ..base.required import missing
-from ..confluent.real import CONFLUENT, Bmc, NameServer, version
+from ..confluent.real import CONFLUENT, Bmc, NameServer, require_gdbm, shipped_unit
 from ..confluent.serial import Serial
 from ..member.wire import Session
 from ..network.netns import Wire, why_not
@@ -39,26 +40,14 @@ ln -sfn ../run "$disk/root/var/run"
 exec "$@"
 """
 
-UNIT = """[Service]
-User=confluent
-Environment=PYTHONPATH=/opt/confluent/lib/python
-AmbientCapabilities=CAP_CHOWN CAP_NET_BIND_SERVICE CAP_NET_RAW CAP_SETGID CAP_SETUID
-ConfigurationDirectory=confluent
-RuntimeDirectory=confluent
-LogsDirectory=confluent
-CacheDirectory=confluent
-StateDirectory=confluent
-{start}
-ExecStop=/opt/confluent/bin/confetty shutdown /
-Restart=on-failure
-[Install]
-WantedBy=multi-user.target
-"""
+UNIT = "usr/lib/systemd/system/confluent.service"
+CONFLUENT_UID = 913
+# Python prefers this folder to the distribution's packages, and ignores the links if CONFLUENT has no such modules.
+OWN_MODULES = {f"usr/local/lib/python3.{sys.version_info.minor}/dist-packages/{name}":
+               pathlib.PurePath("/opt/confluent/lib/python", name) for name in ("pysnmp", "pyasn1")}
 # Confluent's has aliases for its commands, too.
 PROFILE = "export PATH=/opt/confluent/bin:$PATH PYTHONPATH=/opt/confluent/lib/python\nalias nodelist=':; nodelist'\n"
 CSH_PROFILE = "setenv PATH /opt/confluent/bin:$PATH\nsetenv PYTHONPATH /opt/confluent/lib/python\n"
-FORKING = "Type=forking\nExecStart=/opt/confluent/bin/confluent"
-NOTIFYING = "Type=notify\nExecStart=/opt/confluent/bin/confluent -f"
 
 # The machine has this host's libraries, but not its list of packages. The host's policy may forbid to start services.
 INSTALL_PACKAGE = """
@@ -107,29 +96,40 @@ class Server(Machine):
         self.names = NameServer(self.host)
 
     def software(self):
-        """Its files by their paths, and the options of systemd-nspawn for its folders."""
-        return ({"etc/passwd": "root:x:0:0::/root:/bin/bash\nconfluent:x:913:913::/var/lib/confluent:/bin/false\n",
-                 "etc/group": "root:x:0:\nconfluent:x:913:\n",
+        """Its files by their paths, each a text or the target of a link; and systemd-nspawn's options for folders."""
+        require_gdbm()
+        return ({"etc/passwd": "root:x:0:0::/root:/bin/bash\n"
+                               f"confluent:x:{CONFLUENT_UID}:{CONFLUENT_UID}::/var/lib/confluent:/bin/false\n",
+                 "etc/group": f"root:x:0:\nconfluent:x:{CONFLUENT_UID}:\n",
                  "etc/profile.d/confluent_env.sh": PROFILE,
                  "etc/profile.d/confluent_env.csh": CSH_PROFILE,
                  "etc/csh.cshrc": "foreach file (/etc/profile.d/*.csh)\nsource $file\nend\n",
-                 "etc/systemd/system/confluent.service": UNIT.format(start=FORKING if version() < "4" else NOTIFYING)},
+                 UNIT: shipped_unit(), **OWN_MODULES},
                 [f"--bind-ro={CONFLUENT}:/opt/confluent", f"--bind-ro={self.room.folder}/built:/srv/built"])
 
     def files(self):
         files, binds = self.software()
         root = pathlib.Path(self.disk, "root")
         hosts = "".join(f"10.77.0.{number} {name}\n" for number, name in enumerate(self.room.NAMES, 1))
-        for path, text in {
+        for path, content in {
                 **files,
                 "etc/machine-id": "",
                 "etc/cron.d/.placeholder": "",
                 "etc/hosts": "127.0.0.1 localhost\n" + hosts,
                 "etc/resolv.conf": "nameserver 127.0.0.1\n",
                 "root/.profile": ""}.items():
-            (root / path).parent.mkdir(parents=True, exist_ok=True)
-            if not (root / path).exists():
-                (root / path).write_text(text)
+            file = pathlib.Path(self.disk, "upper", path[len("usr/"):]) if path.startswith("usr/") else root / path
+            file.parent.mkdir(parents=True, exist_ok=True)
+            if os.path.lexists(file):
+                continue
+            if isinstance(content, str):
+                file.write_text(content)
+            else:
+                file.symlink_to(content)
+        # Confluent's package makes this folder, and its unit all others.
+        if UNIT in files and not (home := root / "var/lib/confluent").exists():
+            home.mkdir(parents=True)
+            os.chown(home, CONFLUENT_UID, CONFLUENT_UID)
         # Confluent takes its interfaces from /sys, which is mounted before the machine enters its network.
         return ([*self.host.enter, "unshare", "--mount", "sh", "-euc", MOUNT, self.name, self.disk],
                 [f"--directory={root}", *binds, f"--bind={self.room.folder}/ssh.sock:/run/ssh.sock",

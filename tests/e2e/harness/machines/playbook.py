@@ -12,16 +12,13 @@ from ..base.paths import TOP
 from ..base.process import Process
 from ..base.required import missing
 from ..base.wait import wait_until
-from ..confluent.real import is_older_than
 from .machine import ENTER, ENVIRONMENT
 
-# Confluent 4 needs a later pysnmp than that of Debian 12, which CONFLUENT then has among its own modules.
 PLAY = 4 * EVENTUALLY  # seconds: a run installs, joins and reboots several servers, one after the other
-MODULES = "" if is_older_than(4) else "PYTHONPATH=/opt/confluent/lib/python"
 SSH = f"""#!/bin/bash
 while [[ $1 == -* ]]; do [[ $1 != -o ]] || shift; shift; done
 pid=$(cat "$HOME/$1.pid") && [ -e /proc/$pid/ns/mnt ] || exit 255
-exec nsenter -t $pid {' '.join(ENTER)} -- {' '.join(ENVIRONMENT)} {MODULES} sh -c "${{*:2}}"
+exec nsenter -t $pid {' '.join(ENTER)} -- {' '.join(ENVIRONMENT)} sh -c "${{*:2}}"
 """
 CONFIGURATION = """[defaults]
 inventory = {0}/inventory

@@ -14,13 +14,13 @@ from ..confluent.real import CONFLUENT
 from ..deployment.real_nodes import APACHE, FILES, HTTPD, WANTED
 from ..etcd.cluster import etcd_binary
 from ..machines import confluent_machine, standin_machine
+from ..machines.confluent_machine import CONFLUENT_UID
 from ..machines.confluent_steps import repeat
 from ..machines.machine import RELEASE
 from ..member.clock import PRELOADED, Clock
 
 DATA = "/var/lib/collectived", "/var/lib/collectived-etcd"
 LOGS = "/var/log/confluent"
-CONFLUENT_UID = 913
 # What the site's configuration management writes to service.cfg.
 TEMPLATE = f"[globals]\nlogdirectory = {LOGS}\n[log]\nbackup_count = 90\n"
 
@@ -46,6 +46,19 @@ TIMEDATECTL = """#!/bin/sh
 NODEPOWER = """#!/bin/sh
 exec python3 /opt/confluent/ask.py "${CONFLUENT_HOST-/run/confluent/api.sock}" retrieve "/noderange/$1/power/state" {}
 """
+# The stand-in neither forks nor notifies systemd.
+STAND_IN_UNIT = f"""[Service]
+User=confluent
+AmbientCapabilities=CAP_CHOWN CAP_NET_BIND_SERVICE CAP_NET_RAW CAP_SETGID CAP_SETUID
+ConfigurationDirectory=confluent
+RuntimeDirectory=confluent
+LogsDirectory=confluent
+CacheDirectory=confluent
+StateDirectory=confluent
+ExecStart=/opt/confluent/bin/confluent
+ExecStop=/opt/confluent/bin/confetty shutdown /
+Restart=on-failure
+{WANTED}"""
 STAND_IN = {
     "etc/profile.d/confluent_env.sh": confluent_machine.PROFILE,
     "opt/confluent/bin/nodepower": NODEPOWER,
@@ -54,8 +67,7 @@ STAND_IN = {
     "opt/confluent/bin/confluentdbutil": standin_machine.DBUTIL,
     "opt/confluent/bin/confetty": "#!/bin/sh\n",
     "etc/confluent-dump": json.dumps({"main": {"nodegroups": {}, "nodes": {}}}),
-    "etc/systemd/system/confluent.service":
-        confluent_machine.UNIT.format(start="ExecStart=/opt/confluent/bin/confluent"),
+    "etc/systemd/system/confluent.service": STAND_IN_UNIT,
     "etc/passwd": f"root:x:0:0::/root:/bin/bash\nconfluent:x:{CONFLUENT_UID}:{CONFLUENT_UID}::{FILES}:/bin/false\n",
     "etc/group": f"root:x:0:\nconfluent:x:{CONFLUENT_UID}:\n"}
 INSTALL_STAND_IN = f"""
