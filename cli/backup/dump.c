@@ -235,15 +235,18 @@ static json *export_account(
 	}
 	exported = json_new_object();
 	json_foreach (it, entry) {
-		if (text_eq(json_name(it), "role"))
+		if (text_eq(json_name(it), "role")) {
 			json_set_str(exported, "role", export_role(e, kind, name, role));
-		else if (text_eq(kind, "user") && ONE_OF(json_name(it), "id", "displayname",
-							  "cryptpass", "authid", "authenticators"))
-			json_set(exported, json_name(it), json_clone(it));
-		else
+			continue;
+		}
+		json_set(exported, json_name(it), json_clone(it));
+		/* `disable` adds what confluentdbutil drops (cli/enable/hardware_accounts.h). */
+		if (!e->roles &&
+			!ONE_OF(json_name(it), "id", "displayname", "cryptpass", "authenticators"))
 			export_note(e, name,
-				xasprintf("%s is left out, because confluentdbutil does not "
-					  "restore it: %s",
+				xasprintf(
+					"%s is in the backup, but confluentdbutil drops it unless "
+					"its version knows it: %s",
 					json_name(it), kind));
 	}
 	return exported;

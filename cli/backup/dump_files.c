@@ -197,6 +197,7 @@ void dump_files_node(struct dump_files *f, const char *name, const json *entry)
 
 void dump_files_account(struct dump_files *f, bool user, const char *name, const json *entry)
 {
+	dump_files_note_secrets(f, entry);
 	if (json_is_object(entry))
 		json_set(user ? f->users : f->usergroups, name, json_clone(entry));
 }

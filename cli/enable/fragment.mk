@@ -1,5 +1,6 @@
 cli_libcli_a_SOURCES += \
 	%D%/hardware.c \
+	%D%/hardware_accounts.c %D%/hardware_accounts.h \
 	%D%/hardware_folder.c %D%/hardware_folder.h \
 	%D%/hardware_import.c %D%/hardware_import.h \
 	%D%/hardware_inherited.c %D%/hardware_inherited.h \

@@ -19,6 +19,7 @@
 #include "base/writes.h"
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_files.h"
+#include "cli/enable/hardware_accounts.h"
 #include "cli/enable/hardware_settings.h"
 
 #define SETTINGS     "service.cfg"
@@ -389,15 +390,19 @@ static int folder_give_dump(const struct hardware_folder *f, const char *dump, s
 }
 
 int hardware_folder_build(const struct hardware_folder *f, const char *tool, const char *dump,
-	const char *name, struct err *err)
+	const char *name, json *notes, struct err *err)
 {
 	const char *const words[] = {tool, "restore", dump, NULL};
+	CLEANUP(freep) char *part = file_join(f->path, NEXT_PART);
+	struct err warning;
 	int rc = folder_give_dump(f, dump, err);
 
 	if (rc == 0)
 		rc = folder_as_user(f, folder_begin_next, name, err);
 	if (rc == 0)
 		rc = server_do_apart(&f->user, folder_enter, f, words, err);
+	if (rc == 0 && hardware_complete_accounts(&f->user, part, dump, &warning) < 0)
+		json_add_str(notes, warning.text);
 	if (rc == 0)
 		rc = folder_as_user(f, folder_finish_next, NULL, err);
 	if (rc < 0)

@@ -12,6 +12,7 @@
 #include "base/macros.h"
 #include "cli/enable/hardware_server.h"
 #include "wire/confluent_folder.h"
+#include "wire/json.h"
 
 /* Has the list of members that the archive had, if confluent was in its own collective mode. */
 #define HARDWARE_FORMER_MEMBERS "cfg.former-members"
@@ -55,9 +56,9 @@ int hardware_folder_prepare(
 int hardware_folder_restore(const struct hardware_folder *f, struct err *err) MUST_CHECK;
 
 /* Has confluentdbutil restore a dump of root's into HARDWARE_NEXT, for a confluent of this name. Confluent may be running:
- * nothing else in its folder changes. The dump is given to confluent's user. */
+ * nothing else in its folder changes. The dump is given to confluent's user. A warning is added to the array `notes`. */
 int hardware_folder_build(const struct hardware_folder *f, const char *tool, const char *dump,
-	const char *name, struct err *err) MUST_CHECK;
+	const char *name, json *notes, struct err *err) MUST_CHECK;
 bool hardware_folder_has_next(const struct hardware_folder *f);
 /* True: it was made in the last ten minutes. */
 bool hardware_folder_next_is_recent(const struct hardware_folder *f);

@@ -63,8 +63,8 @@ static int present_build(
 		return err_set(err, -ENOENT, "this server is not a member of a collective");
 	rc = present_export(state, dump, err);
 	if (rc == 0)
-		rc = hardware_folder_build(
-			&state->confluent, state->tool, HARDWARE_DUMP, state->member, err);
+		rc = hardware_folder_build(&state->confluent, state->tool, HARDWARE_DUMP,
+			state->member, dump->notes, err);
 	/* It has the secrets beside their key. */
 	(void)!hardware_folder_remove_dump(HARDWARE_DUMP, NULL);
 	return rc;

@@ -13,6 +13,7 @@
 #include "expression/attribute.h"
 #include "io/clock.h"
 #include "model/account_rules.h"
+#include "trust/hashed.h"
 #include "trust/ossl.h"
 
 /* Confluent verifies passwords with these, and stores none of them. */
@@ -178,7 +179,8 @@ static int account_set(json *record, const json *value, struct err *err)
 		json_set_str(record, name, text);
 		return 0;
 	}
-	if (json_is_null(value))
+	/* Confluent would accept tokens that are signed with an empty key. */
+	if (json_is_null(value) || (account_attribute_is_secret(name) && text_eq(text, "")))
 		return 0;
 	if (!attribute_name_valid(name) || text_eq(name, "password")) {
 		char shown[TEXT_PRINTABLE_MAX];
@@ -266,7 +268,7 @@ bool account_same(const json *a, const json *b)
 	return account_is_part_of(a, b) && account_is_part_of(b, a);
 }
 
-int account_hash(const char *password, char **ret, struct err *err)
+static int account_hash(const char *password, char **ret, struct err *err)
 {
 	CLEANUP(freep) char *salt_text = NULL;
 	CLEANUP(secret_freep) char *hash_text = NULL;
@@ -283,7 +285,8 @@ int account_hash(const char *password, char **ret, struct err *err)
 	return 0;
 }
 
-void account_to_latin1(char *password)
+/* Converts UTF-8 in place. A password with a character that Latin-1 lacks stays as it is. */
+static void account_to_latin1(char *password)
 {
 	const size_t len = strlen(password);
 	size_t kept = 0;
@@ -300,6 +303,63 @@ void account_to_latin1(char *password)
 	}
 	/* No part of the password stays behind its new end. */
 	memset(password + kept, 0, len - kept);
+}
+
+bool account_needs_hash(const json *change)
+{
+	const char *name = json_name(change);
+
+	return json_text(change) &&
+	       (text_eq(name, "password") || (text_starts(name, "crypted.") && *json_text(change)));
+}
+
+static int account_hash_password(json *changes, bool latin1, struct err *err)
+{
+	CLEANUP(secret_freep) char *password = xstrdup(json_text(json_get(changes, "password")));
+	CLEANUP(secret_freep) char *hash = NULL;
+	int rc;
+
+	if (latin1)
+		account_to_latin1(password);
+	rc = account_hash(password, &hash, err);
+	if (rc < 0)
+		return rc;
+	json_remove(changes, "password");
+	json_remove(changes, ACCOUNT_HASH);
+	json_set_str(changes, ACCOUNT_HASH, hash);
+	return 0;
+}
+
+static int account_hash_crypted(json *changes, const json *change, struct err *err)
+{
+	CLEANUP(freep) char *hash = NULL;
+	int rc = hashed_make(json_name(change), json_text(change), &hash, err);
+
+	if (rc < 0)
+		return rc;
+	json_remove(changes, json_name(change));
+	json_set(changes, json_name(change), json_new_object_with("hashvalue", json_new_str(hash)));
+	return 0;
+}
+
+int account_hash_changes(json *changes, bool latin1, struct err *err)
+{
+	CLEANUP(json_wipep) json *given = json_clone(changes);
+	const json *it;
+	int rc = 0;
+
+	if (json_text(json_get(given, "password")))
+		rc = account_hash_password(changes, latin1, err);
+	json_foreach (it, given) {
+		if (rc == 0 && account_needs_hash(it) && !text_eq(json_name(it), "password"))
+			rc = account_hash_crypted(changes, it, err);
+	}
+	return rc;
+}
+
+char *account_secret_label(enum account_kind kind, const char *name, const char *attribute)
+{
+	return xasprintf("%s/%s\n%s", account_area(kind), name, attribute);
 }
 
 bool account_uuid_valid(const char *text)

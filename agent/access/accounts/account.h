@@ -1,7 +1,7 @@
 /*
  * The record of a user or user group of confluent: a JSON object as in confluent's database, such as
- * {"id":"100000","role":"Operator","cryptpass":"SALT!HASH"}. A record from a backup keeps any other member. A request
- * may only set those that confluent uses.
+ * {"id":"100000","role":"Operator","cryptpass":"SALT!HASH"}. A backup and confluent may add any other member. A command
+ * may only set those that are known here. The record has `secret.*` in clear, so it is stored only sealed.
  *
  * One name or value that confluent can't load makes it refuse its whole database, so these checks refuse it first.
  */
@@ -43,10 +43,13 @@ int account_merge_at_site(json **ret, const json *base, const json *changes, con
 bool account_is_part_of(const json *part, const json *whole);
 /* True: both have the same attributes, whatever their order and their ids. */
 bool account_same(const json *a, const json *b);
-/* The "cryptpass" for a password; new text. It takes milliseconds: call it on a worker thread. */
-int account_hash(const char *password, char **ret, struct err *err) MUST_CHECK;
-/* Converts UTF-8 in place. A password with a character that Latin-1 lacks stays as it is. */
-void account_to_latin1(char *password);
+/* Returns true for the text of "password" or `crypted.*`, of which only a hash is stored. */
+bool account_needs_hash(const json *change);
+/* Replaces "password" by "cryptpass", and the text of `crypted.*` by {"hashvalue":HASH}. latin1: the password is hashed in
+ * Latin-1 if that has all its characters. Each hash takes milliseconds, so call it on a worker thread. */
+int account_hash_changes(json *changes, bool latin1, struct err *err) MUST_CHECK;
+/* Returns the associated data for a sealed secret in a dump. No key in etcd equals it. The caller frees it. */
+char *account_secret_label(enum account_kind kind, const char *name, const char *attribute);
 bool account_uuid_valid(const char *text);
 
 #endif

@@ -10,6 +10,7 @@
 #include "copy/replica.h"
 #include "identity/identity.h"
 #include "model/keys.h"
+#include "record/user_secrets.h"
 #include "trust/bundle.h"
 #include "trust/seal.h"
 
@@ -116,6 +117,23 @@ int accounts_get(const struct accounts *accounts, enum account_kind kind, const 
 		return 0;
 	return err_wrap(err, -EIO, "%s %s can't be read (delete it, and create it again)",
 		account_noun(kind), shown);
+}
+
+int64_t accounts_revoked_at(const struct accounts *accounts, const char *user)
+{
+	CLEANUP(freep) char *key = user_secrets_revoked_key(user);
+
+	return accounts_find(accounts, key).mod_revision;
+}
+
+void accounts_keep_secrets(const struct accounts *accounts, const char *user, json *record)
+{
+	CLEANUP(json_wipep) json *present = NULL;
+	int64_t revision;
+
+	if (accounts_get(accounts, ACCOUNT_USER, user, &present, &revision, NULL) == 0 ||
+		accounts_revoked_at(accounts, user))
+		user_secrets_keep(record, present);
 }
 
 const char *accounts_uuid(const struct accounts *accounts, int64_t *ret_revision)

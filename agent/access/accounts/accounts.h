@@ -46,6 +46,11 @@ json *accounts_names(const struct accounts *accounts, enum account_kind kind);
  * mod_revision of the key or 0, is set in any case. */
 int accounts_get(const struct accounts *accounts, enum account_kind kind, const char *name,
 	json **ret, int64_t *ret_revision, struct err *err) MUST_CHECK;
+/* Returns the revision at which a secret of this user was last revoked, also if the user was deleted since. 0: never. */
+int64_t accounts_revoked_at(const struct accounts *accounts, const char *user);
+/* Removes from a user's record in a backup the secrets that may have been revoked since (record/user_secrets.h), and adds
+ * the present ones. */
+void accounts_keep_secrets(const struct accounts *accounts, const char *user, json *record);
 /* NULL: none, or no valid one. Valid in this turn of the loop. ret_revision (may be NULL): as above. */
 const char *accounts_uuid(const struct accounts *accounts, int64_t *ret_revision);
 /* The key in etcd, relative to the prefix; new. */

@@ -12,6 +12,7 @@
 #include "io/clock.h"
 #include "model/keys.h"
 #include "plan/plan_record.h"
+#include "record/user_secrets.h"
 
 /* The range from which confluent takes ids, beyond those of the system's users. */
 #define ID_FIRST INT64_C(65537)
@@ -24,6 +25,7 @@ struct item {
 	json *attributes;
 	char id[24]; /* if the user is new */
 	char *value; /* the new one; secret */
+	bool marks;  /* it writes revoked/NAME for the update that follows it */
 };
 
 struct accounts_change {
@@ -89,6 +91,8 @@ static int item_make_value(
 		if (item->action == ACCOUNT_REPLACE_BUT_PASSWORD)
 			json_set_str(
 				restored, ACCOUNT_HASH, json_text(json_get(old, ACCOUNT_HASH)));
+		if (item->kind == ACCOUNT_USER)
+			accounts_keep_secrets(accounts, item->name, restored);
 		rc = account_merge(&record, restored, NULL, id, err);
 	}
 	if (rc < 0 || (old && account_same(old, record)))
@@ -101,12 +105,36 @@ static int item_make_value(
 	return 1;
 }
 
+/* Returns true if the update removes or replaces a secret of the present record. */
+static bool item_revokes(const struct accounts *accounts, const struct item *item)
+{
+	CLEANUP(json_wipep) json *old = NULL;
+	CLEANUP(json_freep) json *names = NULL;
+	const json *it;
+	int64_t revision;
+
+	if (item->kind != ACCOUNT_USER || item->action != ACCOUNT_UPDATE ||
+		accounts_get(accounts, item->kind, item->name, &old, &revision, NULL) < 0)
+		return false;
+	names = user_secrets_revoked(old, item->attributes);
+	json_foreach (it, names) {
+		if (json_get(item->attributes, json_text(it)))
+			return true;
+	}
+	return false;
+}
+
 static int item_decide(const struct accounts *accounts, struct item *item, struct plan_record *ret,
 	struct err *err)
 {
 	CLEANUP(json_wipep) json *old = NULL;
 	int rc;
 
+	if (item->marks) {
+		ret->revision = accounts_revoked_at(accounts, item->name);
+		ret->value = "";
+		return 1;
+	}
 	if (!item->name) {
 		const char *uuid = accounts_uuid(accounts, &ret->revision);
 
@@ -188,6 +216,12 @@ static int change_admit(struct accounts_change *change, struct item *item, struc
 
 /* ---- collecting ---- */
 
+static void change_push(struct accounts_change *change, const struct item *item)
+{
+	change->items = xgrow(change->items, change->n, sizeof(*change->items));
+	change->items[change->n++] = *item;
+}
+
 /* Takes what the item has. */
 static int change_append(struct accounts_change *change, struct item *item, struct err *err)
 {
@@ -206,8 +240,9 @@ static int change_append(struct accounts_change *change, struct item *item, stru
 		item_done(item);
 		return rc;
 	}
-	change->items = xgrow(change->items, change->n, sizeof(*change->items));
-	change->items[change->n++] = *item;
+	if (item_revokes(change->accounts, item))
+		change_push(change, &(struct item){.name = xstrdup(item->name), .marks = true});
+	change_push(change, item);
 	return rc;
 }
 
@@ -285,15 +320,20 @@ static void change_release(void *arg)
 	accounts_change_free(arg);
 }
 
+static char *item_key(const struct item *item)
+{
+	if (item->marks)
+		return user_secrets_revoked_key(item->name);
+	return item->name ? accounts_key(item->kind, item->name) : xstrdup(KEY_UUID);
+}
+
 struct plan *accounts_change_plan(struct accounts_change *change)
 {
 	static const struct plan_record_ops ops = {change_decide, change_release};
 	struct plan *plan = plan_new_records(&ops, change);
 
 	for (size_t i = 0; i < change->n; i++) {
-		const struct item *item = &change->items[i];
-		CLEANUP(freep)
-		char *key = item->name ? accounts_key(item->kind, item->name) : xstrdup(KEY_UUID);
+		CLEANUP(freep) char *key = item_key(&change->items[i]);
 
 		plan_add_record(plan, key);
 	}

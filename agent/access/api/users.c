@@ -10,6 +10,7 @@
 
 #include "accounts/accounts_change.h"
 #include "api/audit.h"
+#include "api/conn.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "io/worker.h"
@@ -20,7 +21,8 @@
 /* The work of the worker thread. */
 struct hashing {
 	struct resource_request *request; /* for the loop only */
-	char *password, *hash;
+	json *attributes;
+	bool latin1;
 };
 
 static enum account_kind users_kind(const struct resource_request *request)
@@ -154,23 +156,20 @@ static void users_write(struct resource_request *request, struct accounts_change
 		request->database->write(plan, users_on_written, request, request->database->arg);
 }
 
-/* hash: for the parameter "password"; NULL: that is missing, or null. */
-static void users_change(struct resource_request *request, const char *hash)
+/* attributes: the parameters, with hashes in place of passwords. */
+static void users_change(struct resource_request *request, json *attributes)
 {
-	CLEANUP(json_wipep) json *attributes = json_new_object();
 	struct accounts_change *change = accounts_change_new(request->database->accounts);
 	bool create = text_eq(request->operation, "create");
 	const char *name =
 		create ? json_text(json_get(request->parameters, "name")) : request->scope;
 	struct err err = {""};
-	const json *it;
 	int rc;
 
-	json_foreach (it, request->parameters) {
-		if (text_eq(json_name(it), "password") && users_kind(request) == ACCOUNT_USER)
-			json_set_str(attributes, ACCOUNT_HASH, hash);
-		else
-			json_set(attributes, json_name(it), json_clone(it));
+	/* Only null is left of this parameter, and it removes the hash. */
+	if (json_get(attributes, "password")) {
+		json_remove(attributes, "password");
+		json_set_null(attributes, ACCOUNT_HASH);
 	}
 	rc = accounts_change_add(change, users_kind(request), name,
 		create					? ACCOUNT_CREATE
@@ -184,27 +183,28 @@ static int users_hash_run(void *data, struct err *err)
 {
 	struct hashing *hashing = data;
 
-	return account_hash(hashing->password, &hashing->hash, err);
+	return account_hash_changes(hashing->attributes, hashing->latin1, err);
 }
 
 static void users_hash_drop(void *data)
 {
 	struct hashing *hashing = data;
 
-	secret_free(hashing->password);
-	secret_free(hashing->hash);
+	json_wipe(hashing->attributes);
 	free(hashing);
 }
 
 static void users_on_hashed(int rc, const char *why, void *arg)
 {
 	struct hashing *hashing = arg;
+	struct err err;
 
 	hashing->request->hashing = NULL;
 	if (rc < 0)
-		resource_fail(hashing->request, -EIO, why);
+		users_fail(hashing->request, err_set(&err, rc == -EIO ? rc : -EINVAL, "%s", why),
+			&err);
 	else
-		users_change(hashing->request, hashing->hash);
+		users_change(hashing->request, hashing->attributes);
 }
 
 static int users_check_parameters(const struct resource_request *request, struct err *err)
@@ -223,12 +223,28 @@ static int users_check_parameters(const struct resource_request *request, struct
 			ACCOUNT_PASSWORD_MAX);
 	if (text_eq(request->operation, "delete"))
 		return 0;
+	/* Confluent is the authority on what its users have. */
+	if (users_kind(request) == ACCOUNT_USER &&
+		audit_is_confluent(&request->req->peer, request->req->message))
+		return 0;
 	return account_check_attributes(users_kind(request), parameters, err);
+}
+
+static bool users_need_hash(const json *attributes)
+{
+	const json *it;
+
+	json_foreach (it, attributes) {
+		if (account_needs_hash(it))
+			return true;
+	}
+	return false;
 }
 
 void resource_change_account(struct resource_request *request)
 {
-	const char *password = json_text(json_get(request->parameters, "password"));
+	const struct accounts *accounts = request->database->accounts;
+	CLEANUP(json_wipep) json *attributes = NULL;
 	struct hashing *hashing;
 	struct err err = {""};
 
@@ -238,14 +254,16 @@ void resource_change_account(struct resource_request *request)
 		users_fail(request, -EINVAL, &err);
 		return;
 	}
-	if (!password) {
-		users_change(request, NULL);
+	attributes = json_is_object(request->parameters) ? json_clone(request->parameters)
+							 : json_new_object();
+	if (!users_need_hash(attributes)) {
+		users_change(request, attributes);
 		return;
 	}
 	hashing = xcalloc(1, sizeof(*hashing));
-	*hashing = (struct hashing){.request = request, .password = xstrdup(password)};
-	if (request->database->accounts && accounts_hash_latin1(request->database->accounts))
-		account_to_latin1(hashing->password);
+	*hashing = (struct hashing){.request = request,
+		.attributes = TAKE(attributes),
+		.latin1 = accounts && accounts_hash_latin1(accounts)};
 	request->hashing = worker_submit(request->database->worker, users_hash_run, hashing,
 		users_hash_drop, users_on_hashed, hashing);
 }

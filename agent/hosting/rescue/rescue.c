@@ -332,7 +332,7 @@ static void rescue_recover(struct rescue *r)
 		.disk = c->rt->disk,
 		.etcd = r->client,
 		.prefix = member_prefix(c->member),
-		.name = c->rt->identity->name,
+		.identity = c->rt->identity,
 		.cache = member_replica(c->member),
 		.profiles = member_profiles(c->member),
 		.epoch = r->plan.epoch,

@@ -8,5 +8,7 @@
 bool account_role_is_built_in(const char *role);
 /* Returns true if the name can be a component of a path: it has no '/', and no space at either end. */
 bool account_name_fits_path(const char *name);
+/* Returns true for `secret.*` and `crypted.*`, whether the name is known or not. */
+bool account_attribute_is_secret(const char *name);
 
 #endif

@@ -24,6 +24,7 @@
 
 #define KEY_USERS      "users/"
 #define KEY_USERGROUPS "usergroups/"
+#define KEY_REVOKED    "revoked/"
 #define KEY_UUID       "uuid"
 #define KEY_MASTERKEYS "masterkeys/"
 

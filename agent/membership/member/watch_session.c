@@ -401,7 +401,7 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		.disk = s->config.rt->disk,
 		.etcd = s->config.etcd,
 		.prefix = s->config.dispatch.prefix,
-		.name = s->config.dispatch.identity->name,
+		.identity = s->config.dispatch.identity,
 		.cache = s->replica,
 		.profiles = s->config.profiles,
 		.notes = s->notes,

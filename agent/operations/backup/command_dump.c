@@ -8,7 +8,7 @@
  *     {"group":NAME,"entry":{…}} {"node":NAME,"entry":{…}}    replaces an earlier entry of the same name
  *     {"group":NAME,"entry":null} {"node":NAME,"entry":null}  deletes an earlier entry
  *     {"part":{…}}                                            with "parts": attributes of the next entry, if it is large
- *     {"usergroup":NAME,"entry":{…}} {"user":NAME,"entry":{…}}
+ *     {"usergroup":NAME,"entry":{…}} {"user":NAME,"entry":{…}}    a secret is {"cryptvalue":TEXT}, as that of a node
  *     {"end":{"revision":R,"odd":N,"uuid":TEXT|null,"notes":[TEXT,…]}}
  *
  * "standalone" is for `hardware disable`: the nodes are changed as plan/standalone.h decides, and "notes" says how. "cryptkey"
@@ -55,6 +55,7 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
+#include "model/account_rules.h"
 #include "model/db.h"
 #include "model/keys.h"
 #include "plan/standalone.h"
@@ -469,26 +470,72 @@ static int dump_object(struct dump *dump, const struct db *db, struct standalone
 
 /* ---- slices ---- */
 
+/* Encrypts a secret of an account with the keys of the backup. A list or an object becomes its text. */
+static int dump_seal_secret(
+	const struct dump *dump, const char *label, const json *value, char **ret, struct err *err)
+{
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(ACCOUNT_TEXT_MAX);
+	int rc = json_text(value) ? buf_str(&text, json_text(value)) : json_print(value, &text);
+
+	if (rc < 0)
+		return err_errno(err, rc, "cannot encrypt %s", json_name(value));
+	if (dump->confluent)
+		return confluent_keys_seal(dump->confluent, buf_cstr(&text), text.len, ret, err);
+	return seal_value(
+		dump->cmd->env->rt->identity->bundle, label, buf_cstr(&text), text.len, ret, err);
+}
+
+/* Returns NULL after an error. */
+static json *dump_account_entry(
+	const struct dump *dump, enum account_kind kind, const json *record, struct err *err)
+{
+	CLEANUP(json_wipep) json *entry = json_new_object();
+	const json *it;
+
+	json_foreach (it, record) {
+		const char *name = json_name(it);
+		CLEANUP(freep) char *label = NULL;
+		CLEANUP(freep) char *sealed = NULL;
+
+		if (!account_attribute_is_secret(name) ||
+			(text_starts(name, "crypted.") && json_get(it, "hashvalue"))) {
+			json_set(entry, name, json_clone(it));
+			continue;
+		}
+		label = account_secret_label(kind, json_name(record), name);
+		if (dump_seal_secret(dump, label, it, &sealed, err) < 0)
+			return NULL;
+		json_set(entry, name, json_new_object_with("cryptvalue", json_new_str(sealed)));
+	}
+	return TAKE(entry);
+}
+
 /* They are few, and sent at once, when the nodes are known to be of the same revision. */
-static void dump_accounts(const struct dump *dump, const json *view, enum account_kind kind)
+static int dump_accounts(
+	const struct dump *dump, const json *view, enum account_kind kind, struct err *err)
 {
 	const json *it;
 
 	json_foreach (it, json_get(view, account_area(kind))) {
-		json *frame = json_new_object();
+		json *entry = dump->options.redact ? account_redact(it)
+						   : dump_account_entry(dump, kind, it, err);
+		json *frame;
 
+		if (!entry)
+			return -EIO;
+		frame = json_new_object();
 		json_set_str(frame, account_noun(kind), json_name(it));
-		json_set(
-			frame, "entry", dump->options.redact ? account_redact(it) : json_clone(it));
+		json_set(frame, "entry", entry);
 		api_request_reply(dump->cmd->req, frame);
 	}
+	return 0;
 }
 
 static void dump_finish(struct dump *dump, const struct db *db)
 {
 	struct command *cmd = dump->cmd;
-	json *frame = json_new_object();
-	json *end = json_set(frame, "end", json_new_object());
+	struct err err = {""};
+	json *frame, *end;
 	size_t unreadable;
 	CLEANUP(json_wipep)
 	json *view = accounts_view(database_accounts(cmd->env->database), &unreadable);
@@ -496,11 +543,16 @@ static void dump_finish(struct dump *dump, const struct db *db)
 	CLEANUP(standalone_freep)
 	struct standalone *standalone = dump_standalone_new(dump, db, members);
 
+	if (dump_accounts(dump, view, ACCOUNT_GROUP, &err) < 0 ||
+		dump_accounts(dump, view, ACCOUNT_USER, &err) < 0) {
+		command_fail(cmd, err.text);
+		return;
+	}
+	frame = json_new_object();
+	end = json_set(frame, "end", json_new_object());
 	if (standalone)
 		standalone_each_note(
 			standalone, dump_on_note, json_set(end, "notes", json_new_array()));
-	dump_accounts(dump, view, ACCOUNT_GROUP);
-	dump_accounts(dump, view, ACCOUNT_USER);
 	json_set_i64(end, "revision", db_revision(db));
 	json_set_number(end, "odd", (int64_t)(db_invalid(db) + unreadable));
 	json_set_str(end, "uuid", json_text(json_get(view, "uuid")));

@@ -10,7 +10,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "command/command.h"
+#include "expression/attribute.h"
+#include "model/account_rules.h"
 #include "plan/backup_edit.h"
+#include "record/user_secrets.h"
 
 struct restore_accounts {
 	const struct accounts *accounts;
@@ -233,6 +236,60 @@ static json *repair_account(struct restore_accounts *r, enum account_kind kind, 
 	return kept;
 }
 
+/* Adds a secret of the backup to the attributes, in clear. The rules for one that can't be decrypted are those for nodes. */
+static int read_secret(struct restore_accounts *r, enum account_kind kind, const char *name,
+	const json *item, json *attributes, struct err *err)
+{
+	struct restore_reader *reader = r->reader;
+	const bool of_confluent = reader->keys && restore_keys_of_confluent(reader->keys);
+	CLEANUP(freep) char *label = account_secret_label(kind, name, json_name(item));
+	CLEANUP(secret_freep) char *clear = NULL;
+	char shown[TEXT_PRINTABLE_MAX], attribute[TEXT_PRINTABLE_MAX];
+	size_t len;
+	int rc = restore_entry_open(
+		reader, label, json_text(json_get(item, "cryptvalue")), &clear, &len, err);
+
+	if (of_confluent && rc < 0)
+		reader->unopened++;
+	else if (of_confluent)
+		reader->opened++;
+	if (rc == 0 && attribute_check_text(clear, len, NULL) < 0)
+		rc = err_set(err, -EINVAL, "it has control characters, or is not text");
+	if (rc == 0) {
+		json_set_str(attributes, json_name(item), clear);
+		return 0;
+	}
+	text_printable(json_name(item), strlen(json_name(item)), attribute);
+	if (!of_confluent && !reader->without_secrets)
+		return err_wrap(err, rc, "%s (--without-secrets leaves it out)", attribute);
+	if (of_confluent)
+		backup_note(reader->backup, "%s %s: %s is left out (%s)", account_noun(kind),
+			text_printable(name, strlen(name), shown), attribute, err->text);
+	reader->left_out++;
+	return 0;
+}
+
+/* Replaces the secrets of the backup as the change is going to, and names those that do not come back. */
+static void keep_secrets(struct restore_accounts *r, const char *user, json *attributes)
+{
+	CLEANUP(json_wipep) json *former = json_clone(attributes);
+	CLEANUP(json_freep) json *held = NULL;
+	const json *it;
+
+	accounts_keep_secrets(r->accounts, user, attributes);
+	held = user_secrets_revoked(former, attributes);
+	json_foreach (it, held) {
+		char shown[TEXT_PRINTABLE_MAX];
+
+		if (r->mode != BACKUP_ADD)
+			restore_summary_add(r->reader->kept, "user", user, json_text(it));
+		else
+			backup_note(r->reader->backup,
+				"user %s: %s is left out, because it may have been revoked", user,
+				text_printable(json_text(it), strlen(json_text(it)), shown));
+	}
+}
+
 static int read_account(struct restore_accounts *r, enum account_kind kind, const char *name,
 	const json *entry, struct err *err)
 {
@@ -251,6 +308,13 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 	json_foreach (it, entry) {
 		bool password = text_eq(json_name(it), ACCOUNT_HASH);
 
+		if (account_attribute_is_secret(json_name(it)) &&
+			json_text(json_get(it, "cryptvalue"))) {
+			rc = read_secret(r, kind, name, it, attributes, err);
+			if (rc < 0)
+				return rc;
+			continue;
+		}
 		if (!text_eq(json_text(it), ACCOUNT_REDACTED) || text_eq(json_name(it), "role")) {
 			json_set(attributes, json_name(it), json_clone(it));
 			continue;
@@ -284,6 +348,8 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		if (!attributes)
 			return 0;
 	}
+	if (kind == ACCOUNT_USER && account_check_name(kind, name, NULL) == 0)
+		keep_secrets(r, name, attributes);
 	rc = accounts_change_add(r->change, kind, name,
 		r->mode == BACKUP_ADD ? ACCOUNT_ADD : action, attributes, err);
 	if (rc > 0)

@@ -52,10 +52,9 @@ static bool has_keys_of_confluent(const struct entry_reader *r)
 	return r->reader->keys && restore_keys_of_confluent(r->reader->keys);
 }
 
-static int open_value(const struct entry_reader *r, const char *key, const char *text, char **ret,
-	size_t *ret_len, struct err *err)
+int restore_entry_open(const struct restore_reader *reader, const char *key, const char *text,
+	char **ret, size_t *ret_len, struct err *err)
 {
-	const struct restore_reader *reader = r->reader;
 	size_t len = strlen(text);
 
 	if (reader->keys)
@@ -144,7 +143,7 @@ static void read_secret(const struct entry_reader *r, const char *attribute, con
 		backup_value(r->reader->backup, attribute, BACKUP_VALUE, "", 0);
 		return;
 	}
-	rc = open_value(r, key, text, &clear, &len, &err);
+	rc = restore_entry_open(r->reader, key, text, &clear, &len, &err);
 	if (rc < 0 && has_keys_of_confluent(r)) {
 		restore_entry_note(
 			r, attribute, "is left out: it can't be decrypted; set it again");

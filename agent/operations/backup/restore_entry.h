@@ -42,16 +42,18 @@ struct restore_reader {
 	bool keeps_users, keeps_usergroups; /* the configuration lacks that section */
 	bool exact;			    /* the backup has all accounts, even if it has none */
 	struct restore_summary *summary;    /* gets the roles of new accounts; may be NULL */
-	/* For a saved cache (backup/restore_lost.h): */
-	bool merges, replaces;	      /* the mode, unless nodes are selected */
-	struct restore_summary *kept; /* gets what yields to a later change */
-	size_t opened, unopened;      /* secrets that confluent's keys have decrypted, and not */
+	struct restore_summary *kept;	    /* gets what yields to a later change */
+	bool merges, replaces;	 /* for a saved cache: the mode, unless nodes are selected */
+	size_t opened, unopened; /* secrets that confluent's keys have decrypted, and not */
 };
 
 /* node: true for a node, false for a group. The `nodes` of a group are ignored, because the nodes have `groups`.
  * continued: the entry has further attributes of the object before it. */
 void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
 	const json *entry, bool continued);
+/* Decrypts a "cryptvalue" that was sealed for this key. The caller wipes and frees *ret. */
+int restore_entry_open(const struct restore_reader *reader, const char *key, const char *text,
+	char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
 /* Call it after the last entry. Keys that decrypt none of the secrets are those of another backup: that is a problem. */
 void restore_entry_check_keys(const struct restore_reader *reader);
 

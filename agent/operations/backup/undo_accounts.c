@@ -11,12 +11,15 @@
 #include "noderange/noderange_list.h"
 #include "plan/backup.h"
 #include "plan/plan_record.h"
+#include "record/user_secrets.h"
 
 struct item {
 	char *key;
 	char *before, *after; /* in clear; NULL: it did not exist */
 	bool unreadable;      /* one of them can't be decrypted */
+	int64_t revision;     /* of the last write */
 	/* The last decision. */
+	char *value; /* `before` with the present secrets; NULL: all its secrets may come back */
 	enum undo_action action;
 	const char *kept; /* why; NULL: it is not */
 };
@@ -92,6 +95,30 @@ static int64_t item_compare(const struct undo_accounts *u, const struct item *it
 	return revision;
 }
 
+/* Sets item->value. A user that the restore has deleted had valid secrets, unless one was revoked afterwards. */
+static void item_hold_secrets(const struct undo_accounts *u, struct item *item)
+{
+	CLEANUP(json_wipep) json *record = record_of(item->before);
+	CLEANUP(json_wipep) json *present = record_of(item->after);
+	CLEANUP(json_freep) json *revoked = user_secrets_revoked(record, present);
+	CLEANUP(buf_wipe) struct buf text = BUF_INIT(2 * ACCOUNT_TEXT_MAX);
+
+	if (!json_first(revoked) ||
+		(!present && accounts_revoked_at(u->accounts, item_name(item)) < item->revision))
+		return;
+	user_secrets_keep(record, present);
+	item->kept = "keeps its present secrets, because the former ones may have been revoked";
+	if (account_same(record, present) || json_print(record, &text) < 0)
+		item->action = UNDO_NOTHING;
+	else
+		item->value = buf_take(&text);
+}
+
+static const char *item_value(const struct item *item)
+{
+	return item->value ? item->value : item->before;
+}
+
 /* Returns the revision that the decision is based on. */
 static int64_t item_decide(const struct undo_accounts *u, struct item *item)
 {
@@ -100,6 +127,7 @@ static int64_t item_decide(const struct undo_accounts *u, struct item *item)
 
 	item->action = UNDO_NOTHING;
 	item->kept = NULL;
+	secret_free(TAKE(item->value));
 	if (item->unreadable)
 		item->kept = "can't be decrypted with this member's keys";
 	else if (!as_before && !as_after)
@@ -108,6 +136,8 @@ static int64_t item_decide(const struct undo_accounts *u, struct item *item)
 		item->action = UNDO_DELETE;
 	else if (!as_before)
 		item->action = item->after ? UNDO_CHANGE : UNDO_CREATE;
+	if (item->action != UNDO_NOTHING && text_starts(item->key, KEY_USERS))
+		item_hold_secrets(u, item);
 	return revision;
 }
 
@@ -147,6 +177,7 @@ int undo_accounts_add(struct undo_accounts *u, const struct undo_write *write)
 	}
 	secret_free(item->after);
 	item->after = item_read(u, item, write->after);
+	item->revision = write->revision;
 	return 0;
 }
 
@@ -167,7 +198,7 @@ static void item_preview(const struct undo_accounts *u, const struct item *item)
 		json_add_str(changes, text);
 	} else {
 		CLEANUP(json_wipep) json *from = record_of(item->after);
-		CLEANUP(json_wipep) json *to = record_of(item->before);
+		CLEANUP(json_wipep) json *to = record_of(item_value(item));
 
 		changes = restore_accounts_changes(from, to, false);
 	}
@@ -196,7 +227,7 @@ static int plan_decide(size_t i, struct plan_record *ret, struct err *err UNUSED
 	struct item *item = &u->items[i];
 
 	ret->revision = item_decide(u, item);
-	ret->value = item->before;
+	ret->value = item_value(item);
 	ret->protection = is_uuid(item) ? PLAN_CLEAR_TEXT : PLAN_SEAL;
 	return item->action != UNDO_NOTHING;
 }
@@ -261,6 +292,7 @@ void undo_accounts_free(struct undo_accounts *u)
 		free(u->items[i].key);
 		secret_free(u->items[i].before);
 		secret_free(u->items[i].after);
+		secret_free(u->items[i].value);
 	}
 	noderange_list_done(&u->keys);
 	free(u->items);

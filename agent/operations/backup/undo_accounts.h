@@ -2,6 +2,7 @@
  * struct undo_accounts: takes back what a restore did to users, user groups and the UUID of the site.
  *
  * The rule is that of plan/undo.h, for a whole account at a time: one that somebody has changed since is kept, and named.
+ * A secret that may have been revoked does not come back (record/user_secrets.h).
  */
 #ifndef BACKUP_UNDO_ACCOUNTS_H
 #define BACKUP_UNDO_ACCOUNTS_H

@@ -9,6 +9,7 @@
 #include "copy/replica.h"
 #include "etcd/client.h"
 #include "etcd/sync.h"
+#include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/worker.h"
@@ -18,6 +19,7 @@
 #include "plan/carryover.h"
 #include "plan/comeback.h"
 #include "record/fork_record.h"
+#include "record/user_secrets.h"
 
 #define RETRY		 (250 * USEC_PER_MSEC)
 #define ERROR_PAUSE	 USEC_PER_SEC
@@ -36,6 +38,11 @@ enum { READ_COLLECTIVE, READ_MEMBER, READ_WRITES, READ_FORK, READ_RESCUED, READ_
 static const char *const journals[] = {
 	KEY_CHANGES, KEY_EDITS, KEY_HISTORY, KEY_PRESENCE, KEY_REMOVALS};
 
+struct listed_user {
+	char *key, *sealed;
+	int64_t mod;
+};
+
 /* One attempt's walk through the listing. */
 struct pass {
 	struct etcd_sync *sync;
@@ -45,7 +52,8 @@ struct pass {
 	const char *oldest[ARRAY_SIZE(journals)]; /* the first key that the cache has in each */
 	int64_t foreign; /* the revision of etcd's first entry that the cache never had; 0: none */
 	uint32_t *nodes, *groups;
-	size_t n_nodes, n_groups, at;
+	struct listed_user *users;
+	size_t n_nodes, n_groups, n_users, at;
 	struct etcd_txn *txn; /* the batch that is being filled */
 	bool wrote;	      /* for the present object */
 	const char **carried; /* nodes; the names belong to `data` */
@@ -172,6 +180,16 @@ static void data_drop(void *data)
 	free(data);
 }
 
+static void pass_forget_users(struct pass *p)
+{
+	for (size_t i = 0; i < p->n_users; i++) {
+		free(p->users[i].key);
+		free(p->users[i].sealed);
+	}
+	free(TAKE(p->users));
+	p->n_users = 0;
+}
+
 static void recovery_end_pass(struct recovery *r)
 {
 	struct pass *p = &r->pass;
@@ -183,6 +201,7 @@ static void recovery_end_pass(struct recovery *r)
 		worker_submit_last(r->config.disk, data_run_free,
 			xmemdup(&p->data, sizeof(p->data)), data_drop);
 	comeback_held_done(&p->held);
+	pass_forget_users(p);
 	free(p->nodes);
 	free(p->groups);
 	free(p->carried);
@@ -241,6 +260,31 @@ static void recovery_compare(
 	etcd_txn_if_unchanged(r->pass.txn, all, db_revision(r->pass.data));
 }
 
+/* A user gets the secrets that the cache has. One that was changed after the fork only loses its secrets, and only if the
+ * cache has a revocation that etcd has lost. */
+static void recovery_add_user(struct recovery *r, const struct listed_user *user)
+{
+	CLEANUP(freep) char *mark = user_secrets_revoked_key(text_after(user->key, KEY_USERS));
+	const struct store_kv *revocation = replica_get(r->config.cache, mark);
+	const bool lost = revocation && revocation->mod_revision > r->shared;
+	const bool changed = r->fork.settled && user->mod > r->fork.settled;
+	const struct store_kv *cached = changed ? NULL : replica_get(r->config.cache, user->key);
+	CLEANUP(freep) char *key = recovery_key(r, user->key);
+	CLEANUP(freep) char *sealed = NULL;
+	bool revoked;
+
+	if (!r->uses_cache || (changed && !lost))
+		return;
+	sealed = user_secrets_keep_sealed(r->config.identity->bundle, user->key, user->sealed,
+		cached ? cached->value : NULL, &revoked);
+	if (sealed) {
+		etcd_txn_if_mod(r->pass.txn, key, ETCD_EQUAL, user->mod);
+		recovery_on_write(user->key, sealed, r);
+	}
+	if (revoked || lost)
+		recovery_on_write(mark, "", r);
+}
+
 static void recovery_add_next(struct recovery *r)
 {
 	CLEANUP(comeback_held_done) struct comeback_held named_before = {0};
@@ -254,12 +298,14 @@ static void recovery_add_next(struct recovery *r)
 		if (p->wrote)
 			recovery_compare(
 				r, KEY_NODES, db_node_name(p->data, p->nodes[at]), "groups");
-	} else {
+	} else if (at < p->n_nodes + p->n_groups) {
 		const uint32_t group = p->groups[at - p->n_nodes];
 
 		carryover_group(&rule, group);
 		if (p->wrote)
 			recovery_compare(r, KEY_GROUPS, db_group_name(p->data, group), "noderange");
+	} else {
+		recovery_add_user(r, &p->users[at - p->n_nodes - p->n_groups]);
 	}
 }
 
@@ -287,7 +333,7 @@ static void recovery_fill(struct recovery *r)
 		p->txn = etcd_new_batch(r->config.etcd);
 		etcd_txn_if_mod(p->txn, key, ETCD_EQUAL, r->fork_mod);
 	}
-	while (p->at < p->n_nodes + p->n_groups &&
+	while (p->at < p->n_nodes + p->n_groups + p->n_users &&
 		(!etcd_txn_writes(p->txn) || etcd_txn_fits(p->txn, 2, OBJECT_OPS, OBJECT_BYTES))) {
 		recovery_add_next(r);
 		if (loop_now(r->config.loop) >= until) {
@@ -367,6 +413,14 @@ static void recovery_on_begin(int64_t revision UNUSED, void *arg)
 	db_free(r->pass.data);
 	r->pass.data = db_new(random_u64());
 	r->pass.foreign = 0;
+	pass_forget_users(&r->pass);
+}
+
+static void pass_add_user(struct pass *p, const char *key, const struct etcd_kv *kv)
+{
+	p->users = xgrow(p->users, p->n_users, sizeof(*p->users));
+	p->users[p->n_users++] = (struct listed_user){
+		xstrdup(key), xstrndup(kv->value, kv->value_len), kv->mod_revision};
 }
 
 static void recovery_note_entry(struct recovery *r, const char *key, int64_t created)
@@ -393,6 +447,8 @@ static void recovery_on_kv(const struct etcd_kv *kv, void *arg)
 	if (db_is_ours(key, len))
 		(void)db_put(
 			r->pass.data, key, len, kv->value, kv->value_len, kv->mod_revision, NULL);
+	else if (text_starts(key, KEY_USERS) && strlen(key) == len)
+		pass_add_user(&r->pass, key, kv);
 	else if (r->pass.searches)
 		recovery_note_entry(r, key, kv->create_revision);
 }
@@ -630,7 +686,7 @@ static void recovery_on_probed(const struct etcd_result *result, void *arg)
 static void recovery_probe(struct recovery *r)
 {
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
-	CLEANUP(freep) char *member = xasprintf(KEY_MEMBERS "%s", r->config.name);
+	CLEANUP(freep) char *member = xasprintf(KEY_MEMBERS "%s", r->config.identity->name);
 	const char *const paths[READS] = {[READ_COLLECTIVE] = KEY_COLLECTIVE,
 		[READ_MEMBER] = member,
 		[READ_WRITES] = KEY_WRITES,

@@ -1,13 +1,13 @@
 /*
- * struct recovery: after etcd has gone back to older data, corrects the deployment state in it (plan/carryover.h) before
- * any confluent can get these data.
+ * struct recovery: after etcd has gone back to older data, corrects the deployment state in it (plan/carryover.h) and
+ * the secrets of its users (record/user_secrets.h), before any confluent can get these data.
  *
  * A rescue from older data runs it while nobody else can reach the new etcd. A member runs it before it follows an etcd that it
  * has not followed so far, and is not active until then. If etcd has the last change of its cache, that costs one read.
  *
  * 1. etcd/fork is written as open (record/fork_record.h). Each later transaction compares it, so a member with a newer
  *    cache takes the work over. One with an older cache waits for it, for half a minute.
- * 2. Nodes and groups are listed, and written in batches that compare them.
+ * 2. Nodes, groups and users are listed, and written in batches that compare them.
  * 3. The record is closed.
  *
  * After any failure it begins again, without end. It keeps nothing on disk: the cache must stay until `done`.
@@ -21,6 +21,7 @@
 #include "wire/json.h"
 
 struct etcd;
+struct identity;
 struct loop;
 struct recovery;
 struct replica;
@@ -38,7 +39,8 @@ struct recovery_config {
 	struct loop *loop;
 	struct worker *disk;
 	struct etcd *etcd;
-	const char *prefix, *name; /* of the collective's keys, and of this member */
+	const char *prefix; /* of the collective's keys */
+	const struct identity *identity;
 	const struct replica *cache;
 	const struct recovery_profiles *profiles;
 	/* Only for a rescue: */

@@ -12,4 +12,5 @@ agent_libagent_a_SOURCES += \
 	%D%/records.c %D%/records.h \
 	%D%/rekey_records.c %D%/rekey_records.h \
 	%D%/signing.c %D%/signing.h \
+	%D%/user_secrets.c %D%/user_secrets.h \
 	%D%/view.c %D%/view.h

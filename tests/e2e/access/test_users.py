@@ -9,7 +9,7 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.member.backup import collective, load, save
-from harness.member.users import ask, catch_up, names, stored
+from harness.member.users import ask, catch_up, in_clear, names, stored
 from harness.member.users import make_members  # noqa: F401 (a fixture)
 
 UUID = "0c011ec7-5b1e-4a6f-9d3c-7e2f8a40b6d1"
@@ -105,14 +105,14 @@ def test_a_redacted_dump_has_only_harmless_values(members, tmp_path):
     import_user(mgt1, tmp_path / "import", displayname="Alice", **hidden)
     ask(mgt1, "update", "/users/alice", role="Operator")
     mgt1.run("nodedefine n1 deployment.sealedapikey=sealed")
-    before = stored(mgt1)
-    assert hidden.items() <= before["users"]["alice"].items()
+    before = in_clear(mgt1), stored(mgt1)["nodes"]
+    assert hidden.items() <= before[0]["alice"].items()
     collective(mgt1, "dump", folder, "--redact")
-    assert load(folder)["users"]["alice"] == before["users"]["alice"] | dict.fromkeys(hidden, "*REDACTED*")
+    assert load(folder)["users"]["alice"] == before[0]["alice"] | dict.fromkeys(hidden, "*REDACTED*")
     assert load(folder)["nodes"]["n1"]["deployment.sealedapikey"] == "*REDACTED*"
     assert "was redacted" in collective(mgt1, "restore", folder, "--replace", rc=1).err
     collective(mgt1, "restore", folder, "--replace", "--without-secrets")
-    assert stored(mgt1) == before
+    assert (in_clear(mgt1), stored(mgt1)["nodes"]) == before
 
 
 def test_a_record_that_no_member_has_written_counts_for_nothing(members):

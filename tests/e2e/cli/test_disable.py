@@ -1,19 +1,24 @@
 """`collective hardware disable` on a member that is cut off. test_enable_following.py has the command under systemd."""
 
+import base64
+import dbm
 import json
 import pathlib
+import pickle
 import re
 import subprocess
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness import EVENTUALLY
 from harness.base.paths import TOP
 from harness.base.wait import wait_until
-from harness.confluent.following_services import FollowingServices
+from harness.confluent.following_services import MASTER_KEY, FollowingServices
 from harness.confluent.services import CONFLUENT
 from harness.etcd import detached
 from harness.member.backup import collective
+from harness.member.users import ask
 from harness.network.networks import Namespaces
 
 pytestmark = pytest.mark.needs("root")
@@ -37,6 +42,7 @@ def test_the_cache_is_handed_over_without_armed_nodes_and_without_the_consoles_o
     collective(sn1, "join", head.server, "-i", head.invite("sn1", "-n"), "--discard")
     site.settled([head, sn1])
 
+    ask(head, "create", "/users/", name="bob", role="admin", webauthid="AAAA", **{"secret.apikey": "key"})
     head.run("nodegroupdefine armed deployment.apiarmed=once secret.selfapiarmtoken=token")
     head.run("nodedefine pending groups=armed deployment.pendingprofile=alma9")
     head.run("nodedefine diskless deployment.pendingprofile=image deployment.apiarmed=continuous")
@@ -64,5 +70,10 @@ def test_the_cache_is_handed_over_without_armed_nodes_and_without_the_consoles_o
     assert re.findall(r": (nodeattrib .*)", done.stderr) == [
         "nodeattrib 'shared' collective.manager=sn1",
         "nodeattrib 'pending' deployment.pendingprofile=alma9 deployment.apiarmed=once"]
+    with dbm.open(sn1.path("cfg", "users")) as users:
+        bob = pickle.loads(users["bob"])
+    nonce, text, tag, _ = bob["secret.apikey"]["cryptvalue"]
+    assert AESGCM(base64.b64decode(MASTER_KEY)).decrypt(nonce, text + tag, None) == b"key"
+    assert bob["webauthid"] == "AAAA"
     assert "from this member's cache" in done.stderr
     assert "former" in pathlib.Path(sn1.path("cfg.before-collective.1", "nodes")).read_text("utf-8")

@@ -153,7 +153,7 @@ def test_disable_hands_over_the_present_or_changes_nothing(server, mode):
     expect_standalone(server, ["n1/", "n3/"])
     nodes = server.protocol(HOME, "retrieve", "/stand-in")[0]
     assert nodes["n1"]["location.u"] == "7" and nodes["n3"]["deployment.apiarmed"] == "once"
-    assert server.run("cat", "/etc/confluent/cfg/users") == '["bob"]'
+    assert server.run("cat", "/etc/confluent/cfg/user-names") == '["bob"]'
     assert server.files_in("cfg.before-collective.1") == former
     assert server.run("find", "/etc/confluent", "!", "-user", "confluent") == "/etc/confluent/collective.conf\n"
 

@@ -13,12 +13,14 @@ import pytest
 
 from harness.base.terminal import finish, on_terminal, read_until
 from harness.base.wait import wait_until
+from harness.member.users import api_keys, ask
 
 pytestmark = pytest.mark.usefixtures("short_leases")
 
 SNAPSHOT = "mgt1@20200101-000000-r1"
 ARM = "deployment.pendingprofile=el9 deployment.apiarmed=once"
 INSTALLED = "deployment.pendingprofile= deployment.apiarmed= deployment.profile=el9"
+API_KEYS = {"revoked": None, "replaced": "present", "same": "former"}
 
 
 def state(member, node):
@@ -39,7 +41,11 @@ def armed_and_installed(member, save):
     member.run("nodedefine g1 groups=rack")
     member.run("nodedefine n2")
     member.run("nodedefine d1 deployment.pendingprofile=image deployment.apiarmed=continuous")
+    for user in API_KEYS:
+        ask(member, "create", "/users/", name=user, role="admin", **{"secret.apikey": "former"})
     saved = save()
+    for user, key in API_KEYS.items():
+        ask(member, "update", f"/users/{user}", **{"secret.apikey": key})
     member.run(f"nodeattrib n1 {INSTALLED} crypted.selfapikey=present")
     lock(member, "n1", "locked")
     member.run("nodegroupattrib rack -c deployment.pendingprofile deployment.apiarmed")
@@ -70,6 +76,7 @@ def assert_present_state(site, member, key):
     assert state(member, "n1") == {"profile": "el9", "lock": "locked"}
     assert site.stored("n1", "crypted.selfapikey") == key
     assert not state(member, "g1")
+    assert API_KEYS.items() <= api_keys(member).items()
     assert state(member, "d1") == {"pendingprofile": "image", "apiarmed": "continuous"}
 
 

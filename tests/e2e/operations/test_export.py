@@ -60,10 +60,11 @@ def test_what_confluentdbutil_refuses_is_left_out_and_named(member, tmp_path):
     assert {name: user["role"] for name, user in content["users"].items()} == \
         {"alice": "Operator", "bob@example.org": "Monitor", "carol": "Stub", "dave": "Stub"}
     assert content["usergroups"] == {"domain users": {"role": "Monitor"}, "rack": {"role": "Stub"}}
-    assert content["users"]["carol"]["cryptpass"] == HASH and set(content["users"]["bob@example.org"]) == {"id", "role"}
+    assert content["users"]["carol"]["cryptpass"] == HASH and content["users"]["bob@example.org"]["shell"] == "tcsh"
     assert content["nodes"]["n4"]["groups"] == ["rack", "everything"] and "custom.open" not in content["nodes"]["n3"]
     assert load(folder, "globals.json")["max_node_index"] > content["nodes"]["n3"]["id.index"]["value"]
     for note in ("'confetty set /users/NAME role=Power': user carol", "role=Administrator': usergroup CORP\\admins",
+                 "shell is in the backup, but confluentdbutil drops it unless its version knows it: user bob@",
                  "custom.bad is left out, because its expression is invalid: group rack"):
         assert note in notes
     assert "collective.preferredmanager is left out" in notes and "preferredmanager" not in str(content)

@@ -50,7 +50,7 @@ with socket.socket(socket.AF_UNIX) as test:
 # The beginning of a stand-in for confluentdbutil. Like the real one, it restores only while it sees no confluent. It
 # keeps the users in a file of their own, which only tests read. /etc/confluent/refuse makes it fail halfway.
 RESTORE = """
-import json, os, sys
+import dbm, json, os, pickle, sys
 if sys.argv[1] == "restore":
     assert not os.path.exists("/run/confluent/pid")
     main, keys, found = (json.load(open(f"{sys.argv[2]}/{name}.json")) for name in ("main", "keys", "globals"))
@@ -60,7 +60,11 @@ if sys.argv[1] == "restore":
     nodes = {name: {key: item["value"] for key, item in node.items() if "value" in item}
              for name, node in main["nodes"].items()}
     json.dump(nodes, open("/etc/confluent/cfg/nodes", "w"))
-    json.dump(sorted(main["users"]), open("/etc/confluent/cfg/users", "w"))
+    json.dump(sorted(main["users"]), open("/etc/confluent/cfg/user-names", "w"))
+    for area, known in (("users", {"id", "role", "displayname", "cryptpass"}), ("usergroups", {"role"})):
+        with dbm.open(f"/etc/confluent/cfg/{area}", "c") as stored:
+            for name, entry in main[area].items():
+                stored[name] = pickle.dumps({key: entry[key] for key in known & set(entry)})
     sys.exit()
 """
 

@@ -1,8 +1,10 @@
 """Confluent's users, through the socket and in backups."""
 
+import base64
 import tempfile
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from .backup import collective, load
 
@@ -24,6 +26,24 @@ def stored(member, *options):
         return load(folder)
 
 
+def in_clear(member):
+    """The users with the text of their secrets, from the one kind of backup whose keys a test can use."""
+    with tempfile.TemporaryDirectory() as folder:
+        collective(member, "dump", folder, "--for-confluent")
+        key = base64.b64decode(load(folder, "keys.json")["cryptkey"].split(":")[1])
+        users = load(folder)["users"]
+    for user in users.values():
+        for name, value in user.items():
+            if isinstance(value, dict) and "cryptvalue" in value:
+                nonce, text, tag, _ = map(base64.b64decode, value["cryptvalue"].split("!"))
+                user[name] = AESGCM(key).decrypt(nonce, text + tag, None).decode()
+    return users
+
+
+def api_keys(member):
+    return {name: user.get("secret.apikey") for name, user in in_clear(member).items()}
+
+
 def catch_up(members):
     revision = members[0].world.etcd.revision()
     for member in members:
@@ -39,5 +59,6 @@ def make_members(pair):
         for name in names(pair[0], path):
             ask(pair[0], "delete", path + name)
     pair[0].world.etcd.delete(pair[0].world.key("uuid"))
+    pair[0].world.etcd.delete_prefix(pair[0].world.key("revoked/"))
     catch_up(pair)
     return pair

@@ -1,4 +1,4 @@
-UNIT_TESTS += %D%/test_fork_record %D%/test_record
+UNIT_TESTS += %D%/test_fork_record %D%/test_record %D%/test_user_secrets
 %C%_test_record_SOURCES = %D%/test_record.c %D%/test_etcd_records.c %D%/test_history.c %D%/test_history_changes.c %D%/test_orders.c %D%/test_record.h
 
 PAST_ETCD = tests/unit/storage/record/past_etcd.c tests/unit/storage/record/past_etcd.h
