@@ -131,8 +131,6 @@ static void question_ask(struct barrier *b, struct rounds_member *member)
 	json_set_str(subject, "service",
 		b->config.kind == BARRIER_PACE ? SERVICE_PACE : SERVICE_BARRIER);
 	json_set_i64(subject, "revision", member->asked);
-	/* Release 0.8.0 needs this. */
-	json_set_bool(subject, "patient", true);
 	if (b->config.kind == BARRIER_POLL)
 		json_set_bool(subject, "poll", true);
 	if (question_has_report(b, member))

@@ -18,7 +18,7 @@
  *
  * A question is a stream of the channel, which the other member finishes when its confluent has the revision:
  *
- *     {"service":"barrier","revision":"812","patient":true,"needs":["n1","n7"]}
+ *     {"service":"barrier","revision":"812","needs":["n1","n7"]}
  *
  * With `needs` (bridge/message.h) it may do so as soon as confluent has these entries as of the revision. "report":true stands
  * for ASKER_REPORT, and "poll":true for BARRIER_POLL.

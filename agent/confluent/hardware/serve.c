@@ -202,8 +202,6 @@ json *serve_subject(const struct program_client *client)
 	json *subject = subject_new(SERVICE_HARDWARE, client->name,
 		client->may_change && client->identity != API_AS_USER);
 
-	/* Release 0.8.0 would otherwise log the request a second time. */
-	json_set_bool(subject, "logged", true);
 	if (client->identity != API_AS_AGENT)
 		json_set_str(subject, "user", client->user);
 	return subject;

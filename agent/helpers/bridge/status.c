@@ -12,9 +12,7 @@ json *bridge_status_encode(const struct bridge_status *status)
 	json_set_str(message, "state", bridge_machine.states[status->state].name);
 	json_set_str(message, "reason", status->reason.text);
 	json_set_str(message, "trouble", status->trouble.text);
-	/* Earlier agents would report an empty warning. */
-	if (*status->warning.text)
-		json_set_str(message, "warning", status->warning.text);
+	json_set_str(message, "warning", status->warning.text);
 	json_set_i64(message, "revision", status->revision);
 	json_set_i64(message, "applied", status->applied);
 	json_set_bool(message, "busy", status->busy);
@@ -28,9 +26,6 @@ json *bridge_status_encode(const struct bridge_status *status)
 	json_set_i64(message, "consoles_until", status->consoles_until);
 	json_set_i64(message, "mute_by", status->mute_by);
 	json_set_i64(message, "close_by", status->close_by);
-	/* Without these, an agent of release 0.8.0 takes the bridge for an old one. */
-	json_set_bool(message, "knows_grace", true);
-	json_set_bool(message, "knows_borrow", true);
 	json_set_bool(message, "holds_reports", true);
 	json_set_bool(message, "silenced", status->silenced);
 	return message;

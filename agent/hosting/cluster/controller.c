@@ -344,7 +344,7 @@ static void controller_fill_members(struct cluster_controller *c, struct voters_
 }
 
 /* Raft never repairs another history, so such data count as lost; their server archives them. A voter keeps its data unless a
- * working majority outvotes it, and its member is active. From release 0.8.0 on its server acts first (cluster/host_repair.h). */
+ * working majority outvotes it, and its member is active. Its server usually acts first (cluster/host_repair.h). */
 static void controller_mark_diverged(
 	struct cluster_controller *c, const struct voters_member *members, size_t n)
 {

@@ -30,9 +30,6 @@ char *peers_state_encode(const struct peers_state *state)
 		json_set_bool(disk, "fileIsPresent", state->file_is_present);
 		if (state->room_known)
 			json_set_i64(disk, "room", state->room);
-	} else {
-		/* Release 0.8.0 needs this. */
-		json_set_bool(value, "diskBusy", true);
 	}
 	return fields_print(value, PEERS_STATE_MAX);
 }

@@ -6,7 +6,7 @@
  *      "disk":{"cache":"28","file":"snapshots/mgt1@20261223-034512-r12","fileRevision":"12","fileIsPresent":true,
  *              "room":"1073741824"}}
  *
- * quorumAge is in microseconds. A member whose disk is too slow sends "diskBusy":true in place of "disk".
+ * quorumAge is in microseconds. A member whose disk is too slow leaves "disk" out.
  */
 #ifndef PEERS_PEERS_STATE_H
 #define PEERS_PEERS_STATE_H

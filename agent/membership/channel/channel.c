@@ -34,7 +34,7 @@
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define FORWARDERS_MAX	16
 /* The end of a refusal, with the collective's id. Its epoch follows. These words are protocol and must not change: an END has
- * no room for a code that release 0.8.0 would not show to people, or take for a part of the epoch. */
+ * no room for a code that the last release would not show to people, or take for a part of the epoch. */
 #define DELETED_FROM "it was deleted from the collective "
 #define DELETED	     DELETED_FROM "%s, epoch "
 /* Members with quorum try an offline member several times within this time. */

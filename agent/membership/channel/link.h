@@ -29,8 +29,8 @@
 #define LINK_STREAMS_DEFAULT 1024  /* to a member whose hello has no "streams" */
 #define LINK_SILENCE	     (5 * USEC_PER_SEC)
 
-/* Part of the refusal of a stream for an unknown service. These words are protocol and must not change, because release 0.8.0
- * sends a refusal only as text, and searches it for them. */
+/* Part of the refusal of a stream for an unknown service. These words are protocol and must not change, because the last
+ * release sends a refusal only as text, and searches it for them. */
 #define LINK_NO_SERVICE "has no service"
 
 struct link;

@@ -6,8 +6,8 @@
 
 #include "base/text.h"
 
-/* Stands between a client and its member. This word is protocol and must not change, because release 0.8.0 passes a client on
- * to a third member only as text. */
+/* Stands between a client and its member. This word is protocol and must not change, because a client is passed on to
+ * a third member only as text. */
 #define ON " on "
 
 json *subject_new(const char *service, const char *client, bool may_change)

@@ -120,8 +120,6 @@ int enroll_request_encode(const struct enroll_request *request, struct buf *b)
 		json_add_str(addresses, request->addresses[i]);
 	json_set_number(msg, "port", request->port);
 	json_set_str(msg, "csr", request->csr);
-	/* Release 0.8.0 would otherwise not send this server back for a new key. */
-	json_set_bool(msg, "replaces_key", true);
 	if (request->active)
 		json_set_bool(msg, "active", true);
 	if (request->etcd) {

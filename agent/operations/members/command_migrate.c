@@ -199,7 +199,7 @@ static const struct {
 	command_step_fn *go;
 } migrations[] = {
 	{"builtin", migrate_to_builtin},
-	{"own", migrate_to_builtin}, /* The command of release 0.8.0 sends this name. */
+	{"own", migrate_to_builtin}, /* Its former name, which scripts may use. */
 	{"external", migrate_to_external},
 	{"stop", migrate_stop},
 };

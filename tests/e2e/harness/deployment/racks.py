@@ -4,8 +4,7 @@ Whatever happens:
 
 * no server answers a node's key with 401, and no node gets a second key;
 * etcd has each report that was acknowledged;
-* no server offers a boot after `staged` was acknowledged, unless it is of a former release and lacks its bridge, or
-  for the seconds that may_offer_until() allows;
+* no server offers a boot after `staged` was acknowledged, except for the seconds that may_offer_until() allows;
 * each node that boots gets a key, at its only request if it is of such a kind.
 
 An installation may fail only for a reason that Racks.excuse() names."""

@@ -232,7 +232,7 @@ START_TEST(the_state_of_the_former_release_is_not_from_the_disk)
 	ck_assert(!state.from_disk && state.revision == 30);
 	free(text);
 	text = peers_state_encode(&state);
-	ck_assert_ptr_nonnull(strstr(text, "\"diskBusy\":true"));
+	ck_assert_ptr_null(strstr(text, "disk"));
 }
 END_TEST
 

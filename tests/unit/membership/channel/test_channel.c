@@ -214,7 +214,7 @@ START_TEST(a_probe_hears_by_a_code_that_this_member_is_unknown)
 }
 END_TEST
 
-START_TEST(the_words_for_a_deletion_are_those_of_release_0_8_0)
+START_TEST(the_words_for_a_deletion_are_those_of_the_last_release)
 {
 	const struct channel *channel = members[MGT1].channel;
 
@@ -537,7 +537,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, an_address_is_dialled_if_its_certificate_is_trusted, 0, 2);
 	tcase_add_loop_test(t, a_stranger_hears_whether_he_may_have_been_deleted, 0, 2);
 	tcase_add_loop_test(t, a_probe_hears_by_a_code_that_this_member_is_unknown, 0, 2);
-	tcase_add_test(t, the_words_for_a_deletion_are_those_of_release_0_8_0);
+	tcase_add_test(t, the_words_for_a_deletion_are_those_of_the_last_release);
 	tcase_add_test(t, a_deleted_member_is_cut_off_at_once);
 	tcase_add_loop_test(t, a_replaced_key_ends_the_connection_and_the_new_one_is_taken, 0, 2);
 	tcase_add_test(t, other_changes_disturb_nobody);

@@ -13,8 +13,7 @@
 
 #define GOOD                                                                                       \
 	"{\"format\":1,\"name\":\"mgt2\",\"version\":\"0.1.0\",\"addresses\":[\"10.0.0.2\","       \
-	"\"fd00::2\"],\"port\":13001,\"csr\":\"-----BEGIN\\nx\\n-----END\\n\",\"replaces_key\":"   \
-	"true}"
+	"\"fd00::2\"],\"port\":13001,\"csr\":\"-----BEGIN\\nx\\n-----END\\n\"}"
 
 static struct err err;
 
@@ -75,7 +74,7 @@ END_TEST
 
 #define WITH_ETCD(etcd)                                                                            \
 	"{\"format\":1,\"name\":\"m\",\"version\":\"1\",\"addresses\":[],\"port\":1,"              \
-	"\"csr\":\"x\",\"replaces_key\":true,\"etcd\":" etcd "}"
+	"\"csr\":\"x\",\"etcd\":" etcd "}"
 
 START_TEST(the_joiners_etcd_comes_back_as_it_was)
 {
