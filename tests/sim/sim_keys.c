@@ -620,6 +620,7 @@ static void agent_read_status(struct world *w, struct server *s)
 	f->bridge.revision = s->view;
 	f->bridge.applied = c->state == FOLLOWING ? c->has : c->state == JOINING ? 0 : s->view;
 	f->bridge.needs_watchdog = w->watchdog;
+	f->watchdog = PERMIT_HANG;
 	f->bridge.busy = !bridge_is_idle(w, s);
 	f->bridge.switched = bridge_has_switched(w, s);
 	f->bridge.silent =

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/unit.h"
 #include "bridge/bridge.h"
 #include "bridge/message.h"
 #include "conf/conf.h"
@@ -37,6 +38,7 @@
 #include "io/loop.h"
 #include "io/net.h"
 #include "io/stream.h"
+#include "io/worker.h"
 #include "log/report.h"
 #include "member/last_known.h"
 #include "member/member.h"
@@ -80,6 +82,7 @@ struct follow {
 	struct allow allowed; /* as sent on this link; zeroed: nothing was */
 	int64_t served_after; /* later revisions have followed the order to serve on the link */
 	usec_t deadline;      /* as the guard was given it */
+	struct unit_poll *unit_poll; /* NULL: none is under way */
 	struct program_conn *shutdown;
 	struct failsafe *failsafe;
 	struct overlap overlap;
@@ -509,6 +512,51 @@ static void follow_on_closed(int rc UNUSED, const char *why UNUSED, void *arg)
 	loop_defer_schedule(f->work);
 }
 
+/* The worker's. It may outlive the struct follow. */
+struct unit_poll {
+	struct worker_job *job;
+	char *unit;
+	usec_t watchdog;
+};
+
+static int unit_poll_run(void *data, struct err *err UNUSED)
+{
+	struct unit_poll *poll = data;
+
+	/* Without systemd there is no unit, and nothing else would end a hang. */
+	if (unit_read_watchdog("", poll->unit, "collective.conf", &poll->watchdog) < 0)
+		poll->watchdog = PERMIT_HANG;
+	return 0;
+}
+
+static void unit_poll_free(void *data)
+{
+	struct unit_poll *poll = data;
+
+	free(poll->unit);
+	free(poll);
+}
+
+static void follow_on_unit(int rc, const char *why UNUSED, void *arg)
+{
+	struct follow *f = arg;
+	const struct unit_poll *poll = TAKE(f->unit_poll);
+
+	if (rc == 0)
+		f->facts.watchdog = poll->watchdog;
+}
+
+/* Reads the watchdog that confluent would have without our drop-in. The folder of a control group has the name of its unit. */
+static void follow_poll_unit(struct follow *f)
+{
+	if (f->unit_poll)
+		return;
+	f->unit_poll = xcalloc(1, sizeof(*f->unit_poll));
+	f->unit_poll->unit = xstrdup(basename(f->config.rt->conf->hardware.unit));
+	f->unit_poll->job = worker_submit(f->config.rt->worker, unit_poll_run, f->unit_poll,
+		unit_poll_free, follow_on_unit, f);
+}
+
 static void follow_on_status(struct follow *f, const json *message)
 {
 	const enum bridge_state before = f->facts.bridge.state;
@@ -523,6 +571,9 @@ static void follow_on_status(struct follow *f, const json *message)
 	/* A guard that has killed the former confluent has no deadline for this one. */
 	if (follow_is(f, BRIDGE_LOADING))
 		guard_set_deadline(f->config.guard, f->deadline);
+	/* Confluent may have been upgraded since it last followed. */
+	if (follow_is(f, BRIDGE_FOLLOWING))
+		follow_poll_unit(f);
 	/* see follow_trouble() */
 	if (before == BRIDGE_UNREACHABLE)
 		f->supply.troubled(f->supply.arg);
@@ -1009,6 +1060,8 @@ static void follow_free(void *self)
 	follow_unlink(f);
 	while ((d = list_first(&f->demands, struct demand, link)))
 		demand_free(d);
+	if (f->unit_poll)
+		worker_forget(f->unit_poll->job);
 	program_conn_free(f->shutdown);
 	failsafe_free(f->failsafe);
 	overlap_done(&f->overlap);

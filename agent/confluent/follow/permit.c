@@ -246,19 +246,20 @@ static void permit_account(struct permit *p, const struct permit_facts *f)
 
 /* ---- kills ---- */
 
-/* True if confluent has been silent for PERMIT_HANG, counted from `from` at the earliest. The count also restarts when the
+/* True if confluent has been silent for `time`, counted from `from` at the earliest. The count also restarts when the
  * agent regains its lease or wakes from a stall, because the whole server may have been frozen. It does not run while the
  * shared files hang: no member can deploy then, and the next confluent would hang, too. */
-static bool permit_hang_due(struct permit *p, const struct permit_facts *f, usec_t from)
+static bool permit_hang_due(
+	struct permit *p, const struct permit_facts *f, usec_t from, usec_t time)
 {
 	const usec_t since = usec_max(usec_max(f->bridge.silent, p->leased_at),
 		usec_max(f->awake_since, p->files_hung_at));
 
 	return f->bridge.silent && state_is_leased(p->sm.state) &&
-	       permit_due(p, f, usec_max(since, from) + PERMIT_HANG);
+	       permit_due(p, f, usec_max(since, from) + time);
 }
 
-/* The agent replaces the watchdog of confluent 4, which is turned off. It does not kill during a pause, when an administrator
+/* The agent replaces the watchdog of confluent's unit, which is turned off. It does not kill during a pause, when an administrator
  * may be examining confluent. */
 static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
 {
@@ -266,7 +267,9 @@ static bool permit_watchdog_due(struct permit *p, const struct permit_facts *f)
 	 * each time, hardware.delay would never pass, and its nodes would never move. */
 	if (p->killed_at && f->bridge.silent < p->killed_at + PERMIT_RELAPSE)
 		return false;
-	return f->bridge.needs_watchdog && !f->paused && permit_hang_due(p, f, 0);
+	if (!f->bridge.needs_watchdog || !f->watchdog || f->paused)
+		return false;
+	return permit_hang_due(p, f, 0, usec_max(f->watchdog, PERMIT_HANG));
 }
 
 /* True if a node's report that it is installed has waited too long. The node is about to reboot, and a confluent without a
@@ -295,7 +298,7 @@ static bool permit_join_overdue(struct permit *p, const struct permit_facts *f)
  * has found no member whose confluent works, so a kill would not help it. */
 static bool permit_answer_overdue(struct permit *p, const struct permit_facts *f)
 {
-	return p->remote.since && permit_hang_due(p, f, p->remote.since);
+	return p->remote.since && permit_hang_due(p, f, p->remote.since, PERMIT_HANG);
 }
 
 /* True if confluent was ordered to rest, but still serves nodes and so keeps other members waiting. */
@@ -318,9 +321,10 @@ const struct permit_kill_row permit_kills[PERMIT_KILLS] = {
 	[PERMIT_KILL_AWAITED] = {"it answered nothing for 30 s while members waited for it",
 		"the lease was valid, and the shared files answered, for all that time",
 		permit_answer_overdue},
-	[PERMIT_KILL_WATCHDOG] = {"it answered nothing for 30 s",
-		"likewise, in place of confluent 4's own watchdog; not during a pause, or within 5 "
-		"minutes of a kill",
+	[PERMIT_KILL_WATCHDOG] = {"it answered nothing for the time of its watchdog",
+		"likewise, for `WatchdogSec` of its unit, and 30 s at least; not during a pause, "
+		"or "
+		"within 5 minutes of a kill",
 		permit_watchdog_due},
 	[PERMIT_KILL_UNMUTED] = {"it kept members waiting, and did not carry out the order to "
 				 "serve no nodes",

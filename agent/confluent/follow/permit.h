@@ -44,7 +44,7 @@
 /* Longer than a confluent needs to work off a crowd of nodes, which gets no more keys meanwhile. */
 #define PERMIT_SLOW (30 * USEC_PER_SEC)
 #define PERMIT_REST (120 * USEC_PER_SEC)
-/* Silence that proves a hang. Confluent 4 sets its own watchdog to the same time. */
+/* Silence that proves a hang while a member waits. No watchdog is shorter, because a bulk change can take as long. */
 #define PERMIT_HANG (30 * USEC_PER_SEC)
 /* A confluent without a leader has to be gone when a node gets the answer to its report, and reboots. */
 #define PERMIT_REPORT (REPORT_ANSWER - 2 * USEC_PER_SEC)
@@ -92,6 +92,7 @@ struct permit_facts {
 	size_t nodes;
 	struct bridge_status bridge;
 	usec_t bridge_silence; /* without the time in which this agent stood still */
+	usec_t watchdog;       /* that of confluent's installed unit; 0: it has none */
 	usec_t awake_since;    /* this agent has not stood still since then */
 };
 

@@ -6,6 +6,9 @@
 #ifndef BASE_UNIT_H
 #define BASE_UNIT_H
 
+#include "base/macros.h"
+#include "base/usec.h"
+
 #define UNIT_LOCAL_FOLDER "/etc/systemd/system"
 
 bool unit_is_running(const char *root, const char *name);
@@ -14,5 +17,13 @@ bool unit_is_enabled(const char *root, const char *name);
 bool unit_is_masked(const char *root, const char *name);
 /* True: it is installed, but neither runs nor starts at boot. Its program and its configuration then show nothing. */
 bool unit_is_unused(const char *root, const char *name);
+
+/* Reads the value that the unit and its drop-ins give a key, without the drop-in named `skipped`, which may be NULL. *ret is NULL if
+ * none has the key; the caller frees it. -ENOENT: there is no such unit. */
+int unit_read_setting(const char *root, const char *name, const char *key, const char *skipped,
+	char **ret) MUST_CHECK;
+/* The same for WatchdogSec=. *ret is 0 if the unit has no watchdog, or a value that is no time span. */
+int unit_read_watchdog(
+	const char *root, const char *name, const char *skipped, usec_t *ret) MUST_CHECK;
 
 #endif

@@ -1,16 +1,20 @@
 """A confluent that follows hangs while nobody waits for it, on a site as it is shipped."""
 
+import os
 import time
 
 import pytest
 
 from harness.base.wait import holds_for, wait_until
+from harness.confluent.confluents import followers
+from harness.confluent.real import CONFLUENT, since
 from harness.faults import shipped
+from harness.standins.follower_database import VERSIONS
 
 pytestmark = [pytest.mark.confluent, pytest.mark.slow, pytest.mark.needs("root")]
 
-HANG = 30  # seconds of silence after which confluent 4 is killed
-REASON = f"it answered nothing for {HANG} s"
+HANG = 30  # seconds of silence after which confluent 4 is killed, unless its unit allows more
+REASON = "it answered nothing for the time of its watchdog"
 LATE = 40  # seconds by which that kill may be late on a busy machine
 KEEPALIVE = 5  # seconds until the bridge sends a message that has to be answered
 
@@ -37,6 +41,38 @@ def test_only_a_confluent_that_had_a_watchdog_is_restarted_and_keeps_its_nodes(n
     assert site.managers() == managers
     entries = [f"killed: {server} killed its confluent: {REASON}" for server in watched]
     wait_until(lambda: sorted(site.servers[2].agent.history("killed")) == entries, f"history to be {entries}")
+
+
+# Arguments: the name of a unit, its text, and a command. The command alone sees that unit, with our drop-in.
+WITH_UNIT = """
+mount -n -t tmpfs tmpfs /etc/systemd/system
+mkdir "/etc/systemd/system/$1.d"
+echo "$2" >"/etc/systemd/system/$1"
+echo WatchdogSec=0 >"/etc/systemd/system/$1.d/collective.conf"
+shift 2
+exec "$@"
+"""
+
+
+@pytest.mark.takes(70)
+@since(4, why="it has no watchdog")
+def test_a_longer_watchdog_of_the_unit_is_followed(new_site):
+    watchdog = HANG + 3 * KEEPALIVE
+
+    def install_unit(server):
+        if not CONFLUENT:
+            server.version = VERSIONS[-1]
+        server.agent.enter = [*server.agent.enter, "unshare", "--mount", "sh", "-euc", WITH_UNIT, "sh",
+                              os.path.basename(server.group.path), f"[Service]\nWatchdogSec={watchdog}s"]
+
+    (server,) = new_site(confluent=followers(install_unit)).start(1).servers
+    process = server.process("confluent")
+    began = time.monotonic()
+    with shipped.stalled("confluent", server):
+        process.expected_exit = True
+        wait_until(lambda: not process.running, "the kill", deadline=watchdog + LATE)
+    assert time.monotonic() - began > watchdog - 1
+    assert REASON in server.agent.text
 
 
 @pytest.mark.takes(120)

@@ -16,6 +16,7 @@
 #include "identity/identity.h"
 #include "io/net.h"
 #include "io/stream.h"
+#include "io/worker.h"
 #include "model/db.h"
 #include "tests/lib/test_clock.h"
 #include "tests/unit/access/api/fake_database.h"
@@ -286,12 +287,13 @@ static void wait_for(int64_t revision)
 	barrier_wait(barrier, revision, NULL, on_done, NULL);
 }
 
+static struct runtime rt;
+
 static void set_up(void)
 {
 	static const struct api_database database = {.read = on_read};
 	static const bool stopping = false;
 	static struct identity identity;
-	static struct runtime rt = {.conf = &conf, .identity = &identity};
 	struct follow_config config = {.rt = &rt,
 		.stopping = &stopping,
 		.behind = on_behind,
@@ -314,7 +316,9 @@ static void set_up(void)
 			.version = ""},
 		0);
 	registered_at(1);
-	rt.loop = api.loop;
+	rt = (struct runtime){.loop = api.loop, .conf = &conf, .identity = &identity};
+	ck_assert_int_eq(worker_new(&rt.worker, api.loop, NULL), 0);
+	conf.hardware.unit = xstrdup("/no/unit");
 	conf.member.ttl = TTL;
 	conf.hardware.bridge = file_join(api.folder, "bridge");
 	ck_assert_int_eq(net_listen_unix_own(&listener, api.loop, conf.hardware.bridge, 0600,
@@ -349,6 +353,8 @@ static void tear_down(void)
 {
 	barrier_free(TAKE(barrier));
 	supply.free(supply.self);
+	worker_free(rt.worker);
+	free(conf.hardware.unit);
 	stream_free(t.link);
 	net_listener_free(listener);
 	guard_client_free(guard);

@@ -21,6 +21,7 @@ static void setup(void)
 	facts = (struct permit_facts){.now = 100 * S,
 		.ttl = 6 * S,
 		.grace = 60 * S,
+		.watchdog = PERMIT_HANG,
 		.guard = PERMIT_GUARD_ARMED,
 		.lease_end = 105 * S,
 		.registered = 1,
@@ -209,6 +210,32 @@ START_TEST(confluent_4_is_ended_if_it_hangs_although_nobody_waits)
 	ck_assert_int_eq(permit.wakeup, facts.now + S);
 	ck_assert(after(S));
 	ck_assert(!after(S));
+}
+END_TEST
+
+static const struct {
+	usec_t watchdog;
+	bool member_waits;
+	usec_t killed_after; /* 0: never */
+} watchdogs[] = {
+	{300 * S, false, 300 * S},
+	{300 * S, true, PERMIT_HANG},
+	{5 * S, false, PERMIT_HANG},
+	{0, false, 0},
+	{0, true, PERMIT_HANG},
+};
+
+START_TEST(the_unit_decides_what_a_hang_is_unless_a_member_waits)
+{
+	const usec_t due = watchdogs[_i].killed_after;
+
+	facts.bridge.needs_watchdog = true;
+	facts.watchdog = watchdogs[_i].watchdog;
+	if (watchdogs[_i].member_waits)
+		store_key(ASKER_PATIENT);
+	facts.bridge.silent = facts.now;
+	ck_assert(!after(due ? due - S : 3600 * S));
+	ck_assert(after(S) == (due != 0));
 }
 END_TEST
 
@@ -444,6 +471,8 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(tcase, a_confluent_that_has_stalled_gets_time_to_catch_up, 0, 2);
 	tcase_add_test(tcase, confluent_4_is_ended_if_it_hangs_although_nobody_waits);
 	tcase_add_loop_test(tcase, a_hang_soon_after_a_kill_is_left_to_the_outage, 0, 2);
+	tcase_add_loop_test(tcase, the_unit_decides_what_a_hang_is_unless_a_member_waits, 0,
+		ARRAY_SIZE(watchdogs));
 	tcase_add_test(tcase, the_watchdog_waits_for_the_end_of_a_pause);
 	tcase_add_test(tcase, the_watchdog_does_not_count_the_time_without_a_lease);
 	tcase_add_loop_test(tcase, a_standstill_within_a_long_lease_is_no_hang, 0, 2);
