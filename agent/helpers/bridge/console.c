@@ -172,7 +172,7 @@ static void console_check_start(struct console *c, const struct frame *frame)
 	console_set_interrupted(c, false);
 }
 
-/* After a load, the manager's confluent lacks the method until the console's round (bridge/pace.h), and advises the user to
+/* After a load, the manager's confluent lacks the method until a call has set it, and advises the user to
  * set it. While the console is connected, the same words are the node's own output. */
 static bool console_is_wrong_advice(const struct console *c, const struct frame *frame)
 {

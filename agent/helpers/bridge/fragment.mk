@@ -13,7 +13,6 @@ agent_libagent_a_SOURCES += \
 	%D%/message.c %D%/message.h \
 	%D%/mirror.c %D%/mirror.h \
 	%D%/node_report.c %D%/node_report.h \
-	%D%/pace.c %D%/pace.h \
 	%D%/pack.c %D%/pack.h \
 	%D%/peer.c %D%/peer.h \
 	%D%/splice.c \

@@ -38,7 +38,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
-#include "bridge/pace.h"
 #include "expression/attribute.h"
 #include "model/account_rules.h"
 #include "model/db.h"
@@ -86,12 +85,11 @@ struct entry {
 	/* The number of the latest call of mirror_borrow(), if that call has named the node; otherwise 0. */
 	uint64_t requested;
 	bool gained;	  /* it has come from another manager, and its console is not open yet */
-	struct list step; /* in `handovers` or `consoles` */
-	usec_t console_at; /* when its former manager has had time to close the console; 0: no handover runs */
+	struct list step; /* in `closing`, `handovers` or `consoles` */
+	usec_t console_at; /* when its former session has had time to close; 0: it has; USEC_NEVER: in `closing` */
 	const struct entry *former; /* the member from which it has come; NULL: none */
 	usec_t gained_at;
 	bool reopens; /* its console has to connect again */
-	struct pace_console pace;
 	bool armed;   /* it may register a new key */
 	bool pending; /* it is offered an installer */
 	bool was_deploying; /* confluent may have it as armed or pending, until the entry leaves its queue */
@@ -104,9 +102,8 @@ struct mirror {
 	struct hash_key key;
 	struct table tables[MIRROR_AREAS];
 	unsigned listings[MIRROR_AREAS];
-	struct list queues[QUEUES], handovers, consoles;
-	bool paced; /* see mirror_adapt() */
-	struct pace pace;
+	struct list queues[QUEUES], closing, handovers, consoles;
+	bool closes_first; /* see mirror_adapt() */
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles;
@@ -317,8 +314,8 @@ static void mirror_settle(struct mirror *m, struct entry *e)
 		return;
 	if (e->failures >= FAILURES_MAX)
 		m->refused--;
-	/* Neither a call, a round nor a counter refers to the entry any more. */
-	assert(!e->sent && !list_linked(&e->pace.link) && !e->armed);
+	/* Neither a call nor a counter refers to the entry any more. */
+	assert(!e->sent && !e->armed);
 	list_del(&e->step);
 	table_remove(&m->tables[e->area], &e->link);
 	entry_free(e);
@@ -343,12 +340,7 @@ static void mirror_touch_nodes(struct mirror *m, bool only_own)
 	}
 }
 
-/* ---- the pace of reconnections ---- */
-
-static bool node_has_ipmi_console(const json *node)
-{
-	return text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi");
-}
+/* ---- reconnections ---- */
 
 /* True if confluent opens the node's console only while somebody uses it. */
 static bool node_opens_on_demand(const json *node)
@@ -358,78 +350,36 @@ static bool node_opens_on_demand(const json *node)
 	return text_eq(logging, "none") || text_eq(logging, "interactive");
 }
 
-/* True if so many consoles come from other members that logging in to all at once would make the open ones lose lines. */
-static bool mirror_is_crowded(const struct mirror *m)
+/* Confluent 4.0.0 to 4.0.4 can't simply be told to connect an IPMI console again. Output that arrives while it closes the session
+ * raises an exception, which ends the reconnection of this or another console for good, and it still reports that one as
+ * connected. So one call closes the console, and a later one opens it, which also completes a close that has failed.
+ * Returns false if the console needs no such steps. The caller queues the node. */
+static bool mirror_close_first(struct mirror *m, struct entry *e)
 {
-	const struct entry *e;
-	size_t n = 0;
+	CLEANUP(json_wipep) json *node = entry_parse(m->closes_first && e->own ? e->wanted : NULL);
 
-	list_foreach (e, &m->handovers, step) {
-		if (++n > PACE_ROUND)
-			return true;
-	}
-	return !list_empty(&m->pace.waiting);
-}
-
-/* Schedules the node's console to reconnect in one of the rounds of bridge/pace.h. Returns false if it needs no round. */
-static bool mirror_pace(struct mirror *m, struct entry *e)
-{
-	CLEANUP(json_wipep) json *node = entry_parse(m->paced && e->own ? e->wanted : NULL);
-
-	if (!node_has_ipmi_console(node) || node_opens_on_demand(node))
+	if (!text_eq(message_text(node, MIRROR_CONSOLE "/value"), "ipmi") ||
+		node_opens_on_demand(node))
 		return false;
-	pace_add(&m->pace, &e->pace);
+	/* One that waits in `consoles` returns there when it is open again. */
+	e->gained |= list_linked(&e->step) && !e->console_at;
+	list_del(&e->step);
+	list_add_tail(&m->closing, &e->step);
+	e->console_at = USEC_NEVER;
 	return true;
 }
 
-static void mirror_pace_all(struct mirror *m)
+/* The time for a logout begins when confluent has the call that closes the console. */
+static void mirror_await_logouts(struct mirror *m, usec_t now)
 {
 	struct entry *e;
 
-	pace_restart(&m->pace);
-	mirror_foreach (e, m, MIRROR_NODES)
-		mirror_pace(m, e);
-}
-
-static void mirror_advance_pace(struct mirror *m, usec_t now)
-{
-	struct entry *e = list_first(&m->pace.round, struct entry, pace.link);
-	const bool delivered = !e || !list_linked(&e->queued) || !e->owed.switches;
-
-	if (!pace_advance(&m->pace, delivered, now))
-		return;
-	list_foreach (e, &m->pace.round, pace.link) {
-		if (e->pace.state == PACE_CLOSED)
-			e->reopens = true;
-		/* A console that has just come from another member has no session here whose logout has to be awaited. */
-		if (e->pace.state == PACE_CLOSED && !e->gained)
-			pace_await_logout(&m->pace, now);
-		mirror_touch_overlay(m, e);
-		mirror_hurry(m, e->name);
+	while ((e = list_first(&m->closing, struct entry, step)) &&
+		!(list_linked(&e->queued) && e->owed.switches)) {
+		list_del(&e->step);
+		list_add_tail(&m->handovers, &e->step);
+		e->console_at = now + MIRROR_LOGOUT;
 	}
-}
-
-static void view_keep(json *view, const json *given, const char *attribute)
-{
-	json_remove(view, attribute);
-	if (json_get(given, attribute))
-		json_set(view, attribute, json_clone(json_get(given, attribute)));
-}
-
-/* While a console waits for its round, the view keeps the method that confluent has. In its round, the view first closes it.
- * The node's other attributes are not delayed, and neither is closing a console for another reason. */
-static void view_limit_to_pace(const struct entry *e, const json *given, json *view)
-{
-	if (!node_has_ipmi_console(view))
-		return;
-	if (e->pace.state == PACE_CLOSED)
-		json_set_str(view_replace(view, MIRROR_CONSOLE), "value", MIRROR_CLOSED);
-	if (e->pace.state != PACE_WAITS)
-		return;
-	view_keep(view, given, MIRROR_CONSOLE);
-	/* After a load, setting the manager would reconnect the console, too: see view_load_entry(). */
-	if (json_get(given, DB_MANAGER) && !json_at(given, DB_MANAGER "/value"))
-		view_keep(view, given, DB_MANAGER);
 }
 
 /* ---- what the agent says ---- */
@@ -469,7 +419,6 @@ static void mirror_note_node(struct mirror *m, struct entry *e, const json *node
 	if (own != e->own) {
 		e->former = own && manager ? mirror_find(m, MIRROR_MEMBERS, manager) : NULL;
 		e->gained_at = now;
-		pace_remove(&e->pace);
 		list_del(&e->step);
 		/* The node has moved here if confluent knows it already. That includes one whose creation is still under way. */
 		e->gained = own && (e->given || e->sent);
@@ -566,8 +515,6 @@ void mirror_await(struct mirror *m, const json *needs, int64_t ticket)
 
 void mirror_allow(struct mirror *m, bool consoles, enum mirror_service service)
 {
-	if (consoles && !m->allow_consoles)
-		mirror_pace_all(m);
 	if (service != m->service || consoles != m->allow_consoles)
 		mirror_touch_nodes(m, service == m->service);
 	m->allow_consoles = consoles;
@@ -610,9 +557,7 @@ void mirror_reopen(struct mirror *m, const char *former, usec_t since)
 		if (!e->former || !text_eq(e->former->name, former) || e->gained_at < since)
 			continue;
 		e->former = NULL;
-		if (mirror_pace(m, e))
-			continue;
-		e->reopens = true;
+		e->reopens = !mirror_close_first(m, e);
 		mirror_touch_overlay(m, e);
 	}
 }
@@ -625,13 +570,16 @@ void mirror_inherit(struct mirror *m, const char *node)
 		e->given = xstrdup("{}");
 }
 
-void mirror_adapt(struct mirror *m, json *attributes, bool paced)
+void mirror_adapt(struct mirror *m, json *attributes, bool closes_first)
 {
+	struct entry *e;
+
 	json_free(m->attributes);
 	m->attributes = attributes;
 	mirror_touch_nodes(m, false);
-	m->paced = paced;
-	mirror_pace_all(m);
+	m->closes_first = closes_first;
+	mirror_foreach (e, m, MIRROR_NODES)
+		mirror_close_first(m, e);
 }
 
 /* ---- questions ---- */
@@ -675,7 +623,7 @@ usec_t mirror_wakeup(const struct mirror *m)
 {
 	const struct entry *e = list_first(&m->handovers, struct entry, step);
 
-	return usec_min(e ? e->console_at : USEC_NEVER, pace_wakeup(&m->pace));
+	return e ? e->console_at : USEC_NEVER;
 }
 
 char *mirror_take_console(struct mirror *m)
@@ -751,9 +699,9 @@ struct mirror *mirror_new(const char *member, const char *fingerprint, const str
 	m->batch_max = MIRROR_ROSTER_CALL_MAX;
 	for (int q = 0; q < QUEUES; q++)
 		list_init(&m->queues[q]);
+	list_init(&m->closing);
 	list_init(&m->handovers);
 	list_init(&m->consoles);
-	pace_init(&m->pace);
 	return m;
 }
 
@@ -855,9 +803,8 @@ static struct change change_of(const struct mirror *m, const struct entry *e)
 	}
 	/* To reconnect a console, the method is treated as missing: confluent reconnects whenever it is set, even to the same
 	 * value. */
-	if (e->reopens && e->pace.state != PACE_WAITS && given && mirror_has_console(view))
+	if (e->reopens && given && mirror_has_console(view))
 		json_remove(given, MIRROR_CONSOLE);
-	view_limit_to_pace(e, given, view);
 	json_foreach (at, view) {
 		if (!json_equal(at, json_get(given, json_name(at))))
 			json_set(set, json_name(at), json_clone(at));
@@ -1126,15 +1073,13 @@ json *mirror_next(struct mirror *m, usec_t now)
 	json *call;
 
 	assert(m->n_batch == 0);
+	mirror_await_logouts(m, now);
 	while ((e = list_first(&m->handovers, struct entry, step)) && e->console_at <= now) {
 		assert(e->own && e->console_at);
-		if (mirror_is_crowded(m))
-			mirror_pace(m, e);
 		list_del(&e->step);
 		e->console_at = 0;
 		mirror_touch_moved(m, e);
 	}
-	mirror_advance_pace(m, now);
 	call = call_before_nodes(m);
 	if (!call && m->passed++ == PASSES_MAX)
 		call = call_in_turn(m);
@@ -1392,7 +1337,6 @@ static void view_load_entry(struct mirror *m, struct entry *e, json *area, bool 
 	secret_free(e->given);
 	e->given = gone ? xstrdup("{}") : entry_print(view);
 	e->failures = 0;
-	pace_remove(&e->pace);
 	list_del(&e->queued);
 	mirror_restart(e);
 	if (view && e->area == MIRROR_NODES)

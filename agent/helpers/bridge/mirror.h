@@ -23,6 +23,8 @@
 
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
+/* A busy confluent needs this long to close a console. A change that interrupts it blocks the session for 20 s. */
+#define MIRROR_LOGOUT USEC_PER_SEC
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
 #define MIRROR_CALL_MAX 128
 /* Nodes that one call may create or delete. That takes confluent about a second. */
@@ -81,9 +83,9 @@ int mirror_load(struct mirror *m, bool empty, struct buf *b) MUST_CHECK;
 void mirror_inherit(struct mirror *m, const char *node);
 /* The list of members that goes with the load. */
 json *mirror_members(const struct mirror *m);
-/* Takes `attributes`, an object with the names that this confluent knows. paced: its IPMI consoles have to reconnect in
- * rounds: now, after mirror_reopen(), when they are allowed again, and when many nodes come from other members. */
-void mirror_adapt(struct mirror *m, json *attributes, bool paced);
+/* Takes `attributes`, an object with the names that this confluent knows. closes_first: its IPMI consoles have to be closed for
+ * MIRROR_LOGOUT before they connect again, now and after mirror_reopen(). */
+void mirror_adapt(struct mirror *m, json *attributes, bool closes_first);
 
 /* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */
 json *mirror_next(struct mirror *m, usec_t now);

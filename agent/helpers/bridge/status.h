@@ -24,7 +24,7 @@ struct bridge_status {
 	int64_t awaited;
 	bool switched;
 	int64_t muted; /* the serial of an `allow` since which confluent serves no node that boots */
-	bool needs_watchdog; /* this version of confluent has one, which our drop-in turns off */
+	bool needs_watchdog; /* this version of confluent supports one, which our drop-in turns off */
 	int64_t borrowed; /* the serial of the last `borrow` if confluent has its nodes, else 0 */
 	/* What is still in force of the `allow` of a former link, for an agent that has restarted. */
 	usec_t consoles_until, mute_by, close_by;

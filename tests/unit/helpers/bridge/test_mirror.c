@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
-#include "bridge/pace.h"
 #include "expression/attribute.h"
 #include "tests/lib/suite.h"
 
@@ -409,9 +408,9 @@ START_TEST(only_consoles_from_a_member_that_dropped_out_are_opened_again)
 }
 END_TEST
 
-static void take_over(int nodes, bool paced)
+static void take_over(int nodes, bool closes_first)
 {
-	mirror_adapt(m, NULL, paced);
+	mirror_adapt(m, NULL, closes_first);
 	put_nodes(nodes, "{" OTHER "," IPMI "}");
 	settle();
 	put_nodes(nodes, "{" OWN "," IPMI "}");
@@ -423,20 +422,7 @@ static void take_over(int nodes, bool paced)
 static void take_over_and_reopen(int nodes)
 {
 	take_over(nodes, true);
-	while (mirror_wakeup(m) != USEC_NEVER) {
-		now = mirror_wakeup(m);
-		settle();
-	}
 	mirror_reopen(m, "mgt2", 0);
-}
-
-static size_t nodes_in_next_call(void)
-{
-	CLEANUP(json_freep) json *call = mirror_next(m, now);
-
-	ck_assert_ptr_nonnull(call);
-	mirror_done(m, true);
-	return json_count(json_next(json_first(json_get(call, "args"))));
 }
 
 static void inherit_consoles(int nodes)
@@ -467,86 +453,56 @@ static size_t after_pause(usec_t pause)
 	return open_consoles();
 }
 
-START_TEST(consoles_close_and_open_in_rounds_of_which_the_first_has_one)
+START_TEST(consoles_that_connect_again_are_closed_first_and_all_at_once)
 {
-	const int all = PACE_ROUND + 3;
+	const int all = 3 * MIRROR_CALL_MAX;
 
 	take_over_and_reopen(all);
+	ck_assert(step());
+	/* A slow confluent has the whole time for each logout. */
+	now += 10 * MIRROR_LOGOUT;
 	settle();
-	ck_assert_uint_eq(open_consoles(), all - 1);
-	ck_assert_uint_eq(after_pause(PACE_LOGOUT), all);
-	ck_assert_uint_eq(after_pause(PACE_LOGIN), all - PACE_ROUND);
-	ck_assert_uint_eq(after_pause(PACE_LOGOUT), all);
-	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all - 2);
-	ck_assert_uint_eq(after_pause(PACE_LOGOUT), all);
-	ck_assert_uint_eq(after_pause(MIRROR_HANDOVER), all);
+	ck_assert_uint_eq(open_consoles(), 0);
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), all);
 	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
 }
 END_TEST
 
-START_TEST(consoles_that_are_allowed_again_begin_with_one)
+START_TEST(consoles_without_a_session_here_open_at_once)
 {
-	take_over(3, true);
+	take_over(100, true);
+	ck_assert_uint_eq(open_consoles(), 100);
 	mirror_allow(m, false, MIRROR_MUTE);
 	settle();
 	mirror_allow(m, true, MIRROR_SERVES);
 	settle();
-	ck_assert_uint_eq(after_pause(PACE_LOGOUT), 1);
-	ck_assert_uint_eq(after_pause(PACE_LOGIN), 1);
-	ck_assert_uint_eq(after_pause(PACE_LOGOUT), 3);
+	ck_assert_uint_eq(open_consoles(), 100);
 }
 END_TEST
 
-START_TEST(only_a_large_takeover_by_a_paced_confluent_waits_for_rounds)
+START_TEST(after_a_load_a_node_is_served_before_its_console_opens)
 {
-	static const struct {
-		int nodes;
-		bool paced;
-		size_t open;
-	} cases[] = {{PACE_ROUND, true, PACE_ROUND}, {PACE_ROUND + 1, true, 0}, {100, false, 100}};
-
-	take_over(cases[_i].nodes, cases[_i].paced);
-	ck_assert_uint_eq(open_consoles(), cases[_i].open);
-}
-END_TEST
-
-START_TEST(a_node_is_served_while_its_console_waits_untouched)
-{
-	CLEANUP(json_freep) json *call = NULL;
-	const json *node;
-
-	put_nodes(2, "{" OWN "," IPMI ",\"crypted.selfapikey\":{\"hashvalue\":\"x\"}}");
+	put_nodes(1, "{" OWN "," IPMI ",\"crypted.selfapikey\":{\"hashvalue\":\"x\"}}");
+	put(MIRROR_NODES, "other", "{" OWN ",\"console.method\":{\"value\":\"openbmc\"}}");
 	load(false);
 	mirror_adapt(m, NULL, true);
-	/* These two calls are for the node of the first round. */
-	ck_assert(step());
-	ck_assert(step());
-	call = mirror_next(m, now);
-	node = json_first(json_next(json_first(json_get(call, "args"))));
-	ck_assert_pstr_eq(message_text(node, "crypted.selfapikey/hashvalue"), "x");
-	ck_assert_ptr_null(json_get(node, "console.method"));
-	ck_assert_ptr_null(json_get(node, "collective.manager"));
+	settle();
+	ck_assert_pstr_eq(message_text(confluent, "nodes/n0/crypted.selfapikey/hashvalue"), "x");
+	ck_assert_str_eq(value("n0", "console.method"), MIRROR_CLOSED);
+	ck_assert_str_eq(value("other", "console.method"), "openbmc");
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), 1);
 }
 END_TEST
 
-START_TEST(any_number_of_consoles_is_back_within_20_s_of_a_load)
+START_TEST(a_gained_console_that_is_closed_first_still_gets_its_session)
 {
-	static const int nodes[] = {1, 2, 500};
-	const usec_t end = now + 20 * USEC_PER_SEC;
+	CLEANUP(freep) char *node = NULL;
 
-	inherit_consoles(nodes[_i]);
-	while (mirror_wakeup(m) < end)
-		after_pause(mirror_wakeup(m) - now);
-	ck_assert_uint_eq(open_consoles(), nodes[_i]);
-}
-END_TEST
-
-START_TEST(a_deferred_console_closes_with_the_others)
-{
-	inherit_consoles(3);
-	mirror_allow(m, false, MIRROR_SERVES);
-	/* That of the first round is closed already. */
-	ck_assert_uint_eq(nodes_in_next_call(), 2);
+	take_over_and_reopen(1);
+	settle();
+	ck_assert_uint_eq(after_pause(MIRROR_LOGOUT), 1);
+	node = mirror_take_console(m);
+	ck_assert_pstr_eq(node, "n0");
 }
 END_TEST
 
@@ -555,7 +511,7 @@ START_TEST(a_deferred_console_that_was_closed_stays_closed)
 	inherit_consoles(3);
 	mirror_allow(m, false, MIRROR_SERVES);
 	settle();
-	now += PACE_LOGIN;
+	now += MIRROR_LOGOUT;
 	settle();
 	ck_assert_uint_eq(open_consoles(), 0);
 }
@@ -567,7 +523,7 @@ START_TEST(a_node_that_has_moved_on_or_was_deleted_is_not_reopened)
 	put(MIRROR_NODES, "n0", _i ? NULL : "{" OTHER "," IPMI "}");
 	settle();
 	ck_assert_int_eq(mirror_wakeup(m), USEC_NEVER);
-	now += PACE_LOGIN;
+	now += MIRROR_LOGOUT;
 	ck_assert(!step());
 }
 END_TEST
@@ -1148,13 +1104,10 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, a_node_that_moves_here_while_it_is_created_gets_its_console);
 	tcase_add_loop_test(tcase, a_gained_node_gets_a_console_that_is_set_up_later, 0, 2);
 	tcase_add_test(tcase, only_consoles_from_a_member_that_dropped_out_are_opened_again);
-	tcase_add_test(tcase, consoles_close_and_open_in_rounds_of_which_the_first_has_one);
-	tcase_add_loop_test(tcase, any_number_of_consoles_is_back_within_20_s_of_a_load, 0, 3);
-	tcase_add_test(tcase, a_node_is_served_while_its_console_waits_untouched);
-	tcase_add_test(tcase, consoles_that_are_allowed_again_begin_with_one);
-	tcase_add_loop_test(
-		tcase, only_a_large_takeover_by_a_paced_confluent_waits_for_rounds, 0, 3);
-	tcase_add_test(tcase, a_deferred_console_closes_with_the_others);
+	tcase_add_test(tcase, consoles_that_connect_again_are_closed_first_and_all_at_once);
+	tcase_add_test(tcase, consoles_without_a_session_here_open_at_once);
+	tcase_add_test(tcase, after_a_load_a_node_is_served_before_its_console_opens);
+	tcase_add_test(tcase, a_gained_console_that_is_closed_first_still_gets_its_session);
 	tcase_add_test(tcase, a_deferred_console_that_was_closed_stays_closed);
 	tcase_add_loop_test(tcase, a_node_that_has_moved_on_or_was_deleted_is_not_reopened, 0, 2);
 	tcase_add_test(tcase, an_armed_node_is_the_first_that_is_no_longer_served);
