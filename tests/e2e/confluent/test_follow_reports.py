@@ -34,7 +34,11 @@ def test_every_report_is_stored(new_site, each_etcd) -> None:
             return connection.getresponse().status
 
     for state, stored in STATES.items():
-        assert report(f"state: {state}") == 200, state[:40]
+        status = report(f"state: {state}")
+        # After 4.0.4, confluent itself refuses a list or a mapping.
+        if status == 400 and state[0] in "[{" and not is_older_than(4, 0, 5):
+            continue
+        assert status == 200, state[:40]
         assert site.stored("n7", "deployment.state") == stored
     assert report("state: " + "[" * 40 + "]" * 40) >= 400
     assert report(json.dumps({"status": "staged"})) == 200

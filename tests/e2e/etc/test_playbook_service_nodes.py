@@ -32,7 +32,7 @@ http {
 """
 IMAGE = """
 mkdir -p ~root/.ssh /srv/tftp /var/log/nginx /var/lib/nginx /opt/confluent/lib/ipxe
-echo ipxe | tee /opt/confluent/lib/ipxe/ipxe.efi /opt/confluent/lib/ipxe/ipxe.kkpxe
+for name in ipxe.efi ipxe-shim.efi ipxe.kkpxe; do echo ipxe >/opt/confluent/lib/ipxe/$name; done
 chown confluent: /var/lib/confluent
 systemd-run in.tftpd --foreground --user confluent --secure /srv/tftp
 systemctl add-wants multi-user.target nginx
