@@ -5,9 +5,10 @@ import shlex
 
 import pytest
 
-from harness.member.backup import change_key, collective, save
+from harness.member.backup import change_key, collective, load, save
 from harness.member.config_dump import FILE, dump
 from harness.member.users import make_members  # noqa: F401 (a fixture)
+from harness.member.users import with_secrets
 from harness.releases import released
 
 RECORDED = released.load("dumps.json")
@@ -36,7 +37,7 @@ def test_a_dump(members, tmp_path, release):
     assert mgt1.run("nodelist deployment.apiarmed=once") == ""
     mgt1.run(*shlex.split(*restored["deploy"]))
     collective(mgt1, "dump", "--skipkeys", str(tmp_path / "new"))
-    assert comparable((tmp_path / "new/main.json").read_text("utf-8")) == comparable(recorded["dump"]["main.json"])
+    assert comparable(json.dumps(with_secrets(mgt1, load(tmp_path / "new")))) == comparable(recorded["dump"]["main.json"])
     for name, value in recorded["secrets"]["n2"].items():
         assert collective(mgt1, "secret", "get", "n2", name).out == value
     remove_all(mgt1, tmp_path)

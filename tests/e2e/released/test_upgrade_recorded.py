@@ -18,7 +18,7 @@ from harness.faults.load import judge_clusters
 from harness.member.backup import collective, load as load_dump
 from harness.member.findings import wait_finding
 from harness.member.reader import as_reader
-from harness.member.users import stored
+from harness.member.users import stored, with_secrets
 from harness.member.wire import Session
 from harness.network.networks import Namespaces, Recorded
 from harness.network.second_network import add_campus, campus_address
@@ -71,7 +71,7 @@ def has_expired(certificate):
 def check_accounts(member, recorded, tmp_path):
     collective(member, "dump", str(tmp_path / "dump"), "--skipkeys")
     for kind, accounts in recorded.get("accounts", {}).items():
-        assert load_dump(tmp_path / "dump")[kind] == accounts
+        assert with_secrets(member, load_dump(tmp_path / "dump"))[kind] == accounts
 
 
 def check_earlier_snapshot(member, recorded):

@@ -40,6 +40,15 @@ def in_clear(member):
     return users
 
 
+def with_secrets(member, dump):
+    """This main.json of the member, with the users' API keys in clear, as release 0.9.0 wrote them."""
+    for name, user in dump["users"].items():
+        if "secret.apikey" in user:
+            assert list(user["secret.apikey"]) == ["cryptvalue"]
+            user["secret.apikey"] = api_keys(member)[name]
+    return dump
+
+
 def api_keys(member):
     return {name: user.get("secret.apikey") for name, user in in_clear(member).items()}
 
