@@ -69,6 +69,7 @@ struct api_conn {
 	void *files_by_name; /* the same files, for tfind() */
 	size_t n_files;
 	bool files_lost;     /* a passed file was not kept */
+	bool files_stripped; /* a file was announced, but came without its descriptor */
 	struct trail *trail; /* what the client has changed; NULL: nothing */
 	usec_t greeted_at;
 	unsigned messages; /* handled so far */

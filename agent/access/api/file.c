@@ -82,10 +82,12 @@ void conn_take_file(struct api_conn *conn, const struct frame *frame)
 		return;
 	}
 	conn_drop_file(conn, name);
-	if (fd < 0) {
+	if (fd == -EMFILE)
 		conn->files_lost = true;
+	else if (fd < 0)
+		conn->files_stripped = true;
+	if (fd < 0)
 		return;
-	}
 	file = xcalloc(1, sizeof(*file));
 	file->name = xstrdup(name);
 	file->announcement = xstrndup(frame->body, frame->len);
@@ -124,7 +126,17 @@ int api_request_check_file(const struct api_request *req, const char *name, stru
 {
 	char shown[TEXT_PRINTABLE_MAX];
 
-	if (!req->conn || !req->conn->files_lost || api_request_file(req, name))
+	if (!req->conn || api_request_file(req, name))
+		return 0;
+	if (req->conn->files_stripped)
+		return err_set(err, -EOPNOTSUPP,
+			"%s was not sent, because an open file can't pass through a forwarded "
+			"socket, "
+			"as with CONFLUENT_HOST=ssh://: copy the file to a member, and run the "
+			"command "
+			"there",
+			text_printable(name, strlen(name), shown));
+	if (!req->conn->files_lost)
 		return 0;
 	return err_set(err, -EMFILE,
 		"%s was not sent, because collectived keeps at most %zu files of running commands: "

@@ -22,8 +22,8 @@ struct api_file {
 /* The passed file that the value of a parameter names; NULL: it names none. */
 const struct api_file *api_request_file(const struct api_request *req, const char *name);
 bool api_request_has_files(const struct api_request *req);
-/* -EMFILE: the client may have passed this file, but it was not kept. Confluent would open whatever has that name on the
- * manager. */
+/* An error: the client may have passed this file, but it did not arrive, or was not kept. Confluent would open whatever has that
+ * name on the manager. */
 int api_request_check_file(
 	const struct api_request *req, const char *name, struct err *err) MUST_CHECK;
 bool api_parameter_names_file(const json *parameter);

@@ -89,7 +89,7 @@ ssize_t descriptors_receive(int socket, void *dst, size_t len, struct descriptor
 			descriptors_keep(ret, c);
 	}
 	if ((message.msg_flags & MSG_CTRUNC) && ret->n < DESCRIPTORS_MAX)
-		ret->at[ret->n++] = -1;
+		ret->at[ret->n++] = -EMFILE;
 	return n;
 }
 

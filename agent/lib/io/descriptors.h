@@ -17,10 +17,10 @@ struct descriptors {
 };
 
 /* As recv() without waiting, but keeps the descriptors that come with the bytes. Those beyond
- * DESCRIPTORS_MAX are closed. One that the kernel could not deliver is kept as -1, so that the later
- * ones keep their places. */
+ * DESCRIPTORS_MAX are closed. One that the kernel could not deliver is kept as -EMFILE, so that the
+ * later ones keep their places. */
 ssize_t descriptors_receive(int socket, void *dst, size_t len, struct descriptors *ret);
-/* Returns the oldest descriptor, which the caller closes; -1: there is none. */
+/* Returns the oldest descriptor, which the caller closes; -1: there is none. -EMFILE: it was not delivered. */
 int descriptors_take(struct descriptors *descriptors);
 void descriptors_done(struct descriptors *descriptors);
 

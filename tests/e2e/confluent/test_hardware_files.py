@@ -2,7 +2,9 @@
 
 import contextlib
 import hashlib
+import json
 import resource
+import struct
 import tempfile
 
 import pytest
@@ -11,6 +13,7 @@ from harness import EVENTUALLY
 from harness.base.wait import wait_until
 from harness.confluent.hardware import managed, states, with_programs
 from harness.etcd.hosting import External
+from harness.member.wire import DESCRIPTOR
 
 NODES = [f"n{i}" for i in range(1, 151)]
 OF_MGT2 = NODES[50:100]
@@ -96,6 +99,16 @@ def test_beyond_the_limit_of_files_each_node_without_one_has_an_error(servers):
     for node in NODES[:5]:
         assert f"{node}.bin was not sent, because collectived keeps at most 145 files" in found.pop(node)["error"]
     assert found == updated(NODES[5:7])
+
+
+def test_a_file_behind_a_forwarded_socket_has_that_reason(servers):
+    """ssh passes the bytes on, but not the descriptor."""
+    body = json.dumps({"filename": "/fw/n1.bin", "mode": "rb"}).encode()
+    with servers[0].session(timeout=EVENTUALLY) as session:
+        session.sock.sendall(struct.pack("!I", DESCRIPTOR << 24 | len(body)) + body)
+        update(session, ["n1"])
+        assert "was not sent, because an open file can't pass through a forwarded socket" in \
+            states(session.answer())["n1"]["error"]
 
 
 def test_a_request_takes_few_streams_and_names_all_nodes_of_a_lost_manager(servers):
