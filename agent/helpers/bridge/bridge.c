@@ -81,8 +81,10 @@ void bridge_move(struct bridge *b, enum bridge_state to, const char *reason)
 	loop_defer_schedule(b->work);
 	if (b->sm.state == (int)to)
 		return;
-	if (to == BRIDGE_ABSENT)
+	if (to == BRIDGE_ABSENT) {
 		b->refuses = false;
+		mirror_ended(b->mirror);
+	}
 	log_info("bridge", "confluent: %s -> %s (%s)", sm_name(&b->sm),
 		bridge_machine.states[to].name, reason);
 	sm_move(&b->sm, (int)to, loop_now(b->loop), "%s", reason);

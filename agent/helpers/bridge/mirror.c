@@ -104,6 +104,7 @@ struct mirror {
 	unsigned listings[MIRROR_AREAS];
 	struct list queues[QUEUES], closing, handovers, consoles;
 	bool closes_first; /* see mirror_adapt() */
+	bool ended;	   /* confluent has, since the last mirror_adapt() */
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles;
@@ -570,6 +571,11 @@ void mirror_inherit(struct mirror *m, const char *node)
 		e->given = xstrdup("{}");
 }
 
+void mirror_ended(struct mirror *m)
+{
+	m->ended = true;
+}
+
 void mirror_adapt(struct mirror *m, json *attributes, bool closes_first)
 {
 	struct entry *e;
@@ -578,8 +584,11 @@ void mirror_adapt(struct mirror *m, json *attributes, bool closes_first)
 	m->attributes = attributes;
 	mirror_touch_nodes(m, false);
 	m->closes_first = closes_first;
-	mirror_foreach (e, m, MIRROR_NODES)
-		mirror_close_first(m, e);
+	if (!m->ended) {
+		mirror_foreach (e, m, MIRROR_NODES)
+			mirror_close_first(m, e);
+	}
+	m->ended = false;
 }
 
 /* ---- questions ---- */

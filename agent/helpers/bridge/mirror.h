@@ -23,8 +23,9 @@
 
 /* The former manager of a node needs this long to close its console. */
 #define MIRROR_HANDOVER (500 * USEC_PER_MSEC)
-/* A busy confluent needs this long to close a console. A change that interrupts it blocks the session for 20 s. */
-#define MIRROR_LOGOUT USEC_PER_SEC
+/* Confluent needs this long to close a console if it has to repeat a packet. A change that interrupts it blocks the session for
+ * 20 s. */
+#define MIRROR_LOGOUT (2 * USEC_PER_SEC)
 /* Nodes. Confluent answers nobody during a call, and takes about 50 ms for so many. */
 #define MIRROR_CALL_MAX 128
 /* Nodes that one call may create or delete. That takes confluent about a second. */
@@ -81,6 +82,8 @@ void mirror_reopen(struct mirror *m, const char *former, usec_t since);
 int mirror_load(struct mirror *m, bool empty, struct buf *b) MUST_CHECK;
 /* Before the first load: confluent has this node from a former bridge, and may have its console open. */
 void mirror_inherit(struct mirror *m, const char *node);
+/* Confluent is not running, so it will have no open console at its next load. */
+void mirror_ended(struct mirror *m);
 /* The list of members that goes with the load. */
 json *mirror_members(const struct mirror *m);
 /* Takes `attributes`, an object with the names that this confluent knows. closes_first: its IPMI consoles have to be closed for

@@ -494,6 +494,16 @@ START_TEST(after_a_load_a_node_is_served_before_its_console_opens)
 }
 END_TEST
 
+START_TEST(only_the_first_load_of_a_new_confluent_opens_its_consoles_at_once)
+{
+	mirror_ended(m);
+	inherit_consoles(3);
+	ck_assert_uint_eq(open_consoles(), 3);
+	inherit_consoles(3);
+	ck_assert_uint_eq(open_consoles(), 0);
+}
+END_TEST
+
 START_TEST(a_gained_console_that_is_closed_first_still_gets_its_session)
 {
 	CLEANUP(freep) char *node = NULL;
@@ -1107,6 +1117,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, consoles_that_connect_again_are_closed_first_and_all_at_once);
 	tcase_add_test(tcase, consoles_without_a_session_here_open_at_once);
 	tcase_add_test(tcase, after_a_load_a_node_is_served_before_its_console_opens);
+	tcase_add_test(tcase, only_the_first_load_of_a_new_confluent_opens_its_consoles_at_once);
 	tcase_add_test(tcase, a_gained_console_that_is_closed_first_still_gets_its_session);
 	tcase_add_test(tcase, a_deferred_console_that_was_closed_stays_closed);
 	tcase_add_loop_test(tcase, a_node_that_has_moved_on_or_was_deleted_is_not_reopened, 0, 2);
