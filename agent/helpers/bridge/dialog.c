@@ -104,8 +104,8 @@ static void dialog_on_greeting(struct dialog *d, const json *frame)
 	}
 }
 
-/* Confluent 4 sends "started" and "bufferage" before it attaches the session to its console. A session that is stopped in
- * between is attached for good, and all further output of that console causes tracebacks. */
+/* Confluent 4.0.0 to 4.0.4 sends "started" and "bufferage" before it attaches the session to its console. A session that is
+ * stopped in between is attached for good, and all further output of that console causes tracebacks. */
 static bool dialog_is_attached(const struct dialog *d, const json *frame)
 {
 	return d->started && !json_get(frame, "bufferage");

@@ -497,7 +497,7 @@ int tls_new_member(struct tls **ret, const char *protocol, const char *certifica
 	return 0;
 }
 
-/* Confluent 4.0 speaks only TLS 1.2, whatever the policy says. These connections stay on loopback. */
+/* Confluent 4.0.0 to 4.0.4 speaks only TLS 1.2, whatever the policy says. These connections stay on loopback. */
 static void context_allow_confluent(SSL_CTX *context)
 {
 	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);

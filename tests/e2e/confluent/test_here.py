@@ -124,9 +124,6 @@ def test_one_server_of_three_after_a_power_cut(new_site, monkeypatch):
             pass
         wait_until(lambda: mgt1.ask("retrieve", "/version"), "confluent to listen")
         with Session(socket_here(mgt1.agent), EVENTUALLY) as session:
-            if CONFLUENT and mgt1.version == "4.0.0":
-                # The manual advises this, because that version can hang if its first logins to BMCs overlap.
-                assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
             frames = session.ask("update", "/noderange/n1-n3/power/state", {"state": "off"})
             assert [about.get("state") for about in states(frames).values()] == [OFF["state"]] * 3, frames
             assert mgt1.state()["consoles"] == []

@@ -35,10 +35,9 @@ def test_a_server_is_added_and_another_is_rebooted():
         reader.block("setup.md", "Found the collective and add members")
         reader.type("nodegroupdefine compute collective.managercandidates=mgt1,mgt2,mgt3 console.method=ipmi "
                     f"hardwaremanagement.method=ipmi bmcuser=admin bmcpass={BMC_PASSWORD}")
-        # The nodes come one at a time, because confluent 4.0.0 can hang if its first logins to BMCs overlap.
         for number in range(1, 5):
             reader.type(f"nodedefine n{number} groups=compute bmc={room.bmc()}")
-            reader.type(f"collective rebalance --unmanaged && nodepower n{number}")
+        reader.type("collective rebalance --unmanaged && nodepower compute")
 
         enable(new)
         for line in blocks("Add a server to a running site")[0]:
