@@ -244,7 +244,7 @@ static int read_secret(struct restore_accounts *r, enum account_kind kind, const
 	const bool of_confluent = reader->keys && restore_keys_of_confluent(reader->keys);
 	CLEANUP(freep) char *label = account_secret_label(kind, name, json_name(item));
 	CLEANUP(secret_freep) char *clear = NULL;
-	char shown[TEXT_PRINTABLE_MAX], attribute[TEXT_PRINTABLE_MAX];
+	char attribute[TEXT_PRINTABLE_MAX];
 	size_t len;
 	int rc = restore_entry_open(
 		reader, label, json_text(json_get(item, "cryptvalue")), &clear, &len, err);
@@ -262,9 +262,12 @@ static int read_secret(struct restore_accounts *r, enum account_kind kind, const
 	text_printable(json_name(item), strlen(json_name(item)), attribute);
 	if (!of_confluent && !reader->without_secrets)
 		return err_wrap(err, rc, "%s (--without-secrets leaves it out)", attribute);
-	if (of_confluent)
+	if (of_confluent) {
+		char shown[TEXT_PRINTABLE_MAX];
+
 		backup_note(reader->backup, "%s %s: %s is left out (%s)", account_noun(kind),
 			text_printable(name, strlen(name), shown), attribute, err->text);
+	}
 	reader->left_out++;
 	return 0;
 }
@@ -281,12 +284,13 @@ static void keep_secrets(struct restore_accounts *r, const char *user, json *att
 	json_foreach (it, held) {
 		char shown[TEXT_PRINTABLE_MAX];
 
+		text_printable(json_text(it), strlen(json_text(it)), shown);
 		if (r->mode != BACKUP_ADD)
-			restore_summary_add(r->reader->kept, "user", user, json_text(it));
+			restore_summary_add(r->reader->kept, "user", user, shown);
 		else
 			backup_note(r->reader->backup,
 				"user %s: %s is left out, because it may have been revoked", user,
-				text_printable(json_text(it), strlen(json_text(it)), shown));
+				shown);
 	}
 }
 
