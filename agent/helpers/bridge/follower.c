@@ -118,6 +118,7 @@ static void follower_on_version(const struct dialog_answer *answer, void *arg)
 		return;
 	}
 	f->from_v4 = !version || !text_starts(version, "3.");
+	mirror_withhold_secrets(f->b->mirror, !f->from_v4);
 	mirror_adapt(f->b->mirror, TAKE(f->attributes), !version || text_starts(version, "4.0."));
 	bridge_move(f->b, BRIDGE_FOLLOWING, reason);
 }

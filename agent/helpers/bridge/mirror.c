@@ -108,6 +108,7 @@ struct mirror {
 	int64_t revision, ticket;
 	bool complete; /* nothing was put since mirror_complete() */
 	bool allow_consoles;
+	bool withholds_secrets;
 	enum mirror_service service;
 	json *attributes; /* NULL: not known yet */
 	size_t refused, armed;
@@ -574,6 +575,11 @@ void mirror_inherit(struct mirror *m, const char *node)
 void mirror_ended(struct mirror *m)
 {
 	m->ended = true;
+}
+
+void mirror_withhold_secrets(struct mirror *m, bool withholds)
+{
+	m->withholds_secrets = withholds;
 }
 
 void mirror_adapt(struct mirror *m, json *attributes, bool closes_first)
@@ -1282,6 +1288,18 @@ static json *view_member(const struct mirror *m, const struct entry *e)
 	return member;
 }
 
+static json *view_user(const struct mirror *m, const struct entry *e)
+{
+	json *user = entry_parse(e->wanted);
+
+	for (const json *at = json_first(user), *next; at; at = next) {
+		next = json_next(at);
+		if (m->withholds_secrets && text_starts(json_name(at), "secret."))
+			json_remove(user, json_name(at));
+	}
+	return user;
+}
+
 /* Returns the entry's view, or NULL if confluent is not to have the entry. The caller wipes it. */
 static json *mirror_view(const struct mirror *m, const struct entry *e, bool loading)
 {
@@ -1289,7 +1307,7 @@ static json *mirror_view(const struct mirror *m, const struct entry *e, bool loa
 		return view_node(m, e, loading);
 	if (e->area == MIRROR_MEMBERS)
 		return e->wanted && !text_eq(e->name, MIRROR_LEADER) ? view_member(m, e) : NULL;
-	return entry_parse(e->wanted);
+	return e->area == MIRROR_USERS ? view_user(m, e) : entry_parse(e->wanted);
 }
 
 const char *mirror_member_at(const struct mirror *m, const char *address)

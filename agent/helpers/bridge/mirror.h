@@ -89,6 +89,8 @@ json *mirror_members(const struct mirror *m);
 /* Takes `attributes`, an object with the names that this confluent knows. closes_first: its IPMI consoles have to be closed for
  * MIRROR_LOGOUT before they connect again, now and after mirror_reopen(). */
 void mirror_adapt(struct mirror *m, json *attributes, bool closes_first);
+/* Before the first call after a load: whether users go without their `secret.*`, which confluent 3 would store and dump in clear. */
+void mirror_withhold_secrets(struct mirror *m, bool withholds);
 
 /* The next call, or NULL if there is none now; the caller wipes it. Call mirror_done() before the next one. */
 json *mirror_next(struct mirror *m, usec_t now);

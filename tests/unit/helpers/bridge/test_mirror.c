@@ -255,6 +255,21 @@ START_TEST(a_load_serves_nobody_until_calls_allow_it)
 }
 END_TEST
 
+START_TEST(only_a_confluent_that_encrypts_them_gets_the_secrets_of_users)
+{
+	put(MIRROR_USERS, "a",
+		"{\"role\":\"Operator\",\"secret.apikey\":\"k\",\"webauthid\":\"x\"}");
+	for (int encrypts = 0; encrypts <= 1; encrypts++) {
+		load(false);
+		mirror_withhold_secrets(m, !encrypts);
+		settle();
+		ck_assert_str_eq(message_text(confluent, "users/a/webauthid"), "x");
+		ck_assert_pstr_eq(
+			message_text(confluent, "users/a/secret.apikey"), encrypts ? "k" : NULL);
+	}
+}
+END_TEST
+
 START_TEST(a_new_listing_sends_only_the_difference)
 {
 	put_nodes(50, "{" OWN "}");
@@ -1103,6 +1118,7 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(tcase, setup, teardown);
 	tcase_add_test(tcase, a_load_serves_nobody_until_calls_allow_it);
+	tcase_add_test(tcase, only_a_confluent_that_encrypts_them_gets_the_secrets_of_users);
 	tcase_add_test(tcase, a_load_has_what_the_oldest_confluent_knows_and_the_rest_follows);
 	tcase_add_test(tcase, no_certificate_is_accepted_while_the_pinned_one_is_held_back);
 	tcase_add_test(tcase, a_new_listing_sends_only_the_difference);
