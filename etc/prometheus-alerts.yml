@@ -25,7 +25,7 @@ groups:
               (collective_finding{level="warning"} and on (job, member) collective:maintenance)
               or (collective_finding{level="warning", id=~"etcd|tolerance|no_other_candidate|waiting"}
                 and on (job) collective:maintenance)
-              or (collective_finding{id=~"versions|unreported|config_differs"}
+              or (collective_finding{id=~"unreported|config_differs"}
                 unless on (job, id) collective_finding offset 30m)))
 
       - alert: CollectiveUnreachable

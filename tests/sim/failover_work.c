@@ -108,7 +108,7 @@ static void add_nodes(struct fworld *f, int agent, unsigned until)
 		manager = facts_manager(&a->copy, a->plan_nodes);
 		(void)planner_add(a->planner, a->plan_nodes,
 			manager == FNOBODY ? PLANNER_NOBODY : (uint32_t)manager,
-			set_of(f, agent, a->plan_nodes), PLANNER_NOBODY);
+			set_of(f, agent, a->plan_nodes), NULL, PLANNER_NOBODY);
 	}
 }
 

@@ -14,6 +14,7 @@
 struct planner_node {
 	uint32_t node, manager;
 	const struct bitset *candidates;
+	const struct bitset *capable; /* it goes only to these; NULL: to any candidate */
 };
 
 /* A node whose manager is available, but that prefers another eligible member. */
@@ -43,6 +44,11 @@ static inline bool planner_is_available(const struct planner *p, uint32_t member
 {
 	return p->members[member].active && !p->members[member].draining &&
 	       p->members[member].outage == OUTAGE_NONE && !p->members[member].shut_down;
+}
+
+static bool is_capable(const struct bitset *capable, uint32_t member)
+{
+	return !capable || bitset_has(capable, member);
 }
 
 bool planner_is_eligible(const struct planner *p, const struct bitset *candidates, uint32_t member)
@@ -178,7 +184,8 @@ static uint32_t balance_find(struct planner *p, uint32_t from, uint32_t to)
 	for (; *node != NONE; *node = b->next[*node], b->work--) {
 		if (b->work <= 0)
 			return NONE;
-		if (!b->moved[*node] && bitset_has(p->staying[*node].candidates, to))
+		if (!b->moved[*node] && bitset_has(p->staying[*node].candidates, to) &&
+			is_capable(p->staying[*node].capable, to))
 			return *node;
 	}
 	return NONE;
@@ -380,15 +387,16 @@ static int planner_rank(const struct planner *p, const struct planner_member *m)
 	return planner_held_until(p, m) > p->config.now ? 4 : 5;
 }
 
-/* The preferred member, which is eligible or PLANNER_NOBODY. Otherwise the candidate of the highest
- * rank; among equals the one with the fewest nodes. PLANNER_NOBODY: no candidate is active. */
-static uint32_t planner_choose(const struct planner *p, const struct bitset *candidates,
-	uint32_t preferred, bool needs_program)
+/* Among the capable candidates: the preferred member, which is eligible or PLANNER_NOBODY. Otherwise the one of the
+ * highest rank; among equals the one with the fewest nodes. PLANNER_NOBODY: none of them is active. */
+static uint32_t planner_best(const struct planner *p, const struct bitset *candidates,
+	const struct bitset *capable, uint32_t preferred, bool needs_program)
 {
 	uint32_t best = PLANNER_NOBODY, m;
 	int best_rank = 0;
 
-	if (preferred != PLANNER_NOBODY && !p->members[preferred].failing &&
+	if (preferred != PLANNER_NOBODY && is_capable(capable, preferred) &&
+		!p->members[preferred].failing &&
 		!(needs_program && p->members[preferred].no_program))
 		return preferred;
 	bitset_foreach (m, candidates) {
@@ -396,11 +404,29 @@ static uint32_t planner_choose(const struct planner *p, const struct bitset *can
 				   ? planner_rank(p, &p->members[m])
 				   : 0;
 
+		if (!is_capable(capable, m))
+			continue;
 		if (rank > best_rank || (rank && rank == best_rank && p->load[m] < p->load[best])) {
 			best = m;
 			best_rank = rank;
 		}
 	}
+	return best;
+}
+
+/* The best capable candidate, unless that one is not available and another candidate has a higher rank. */
+static uint32_t planner_choose(const struct planner *p, const struct bitset *candidates,
+	const struct bitset *capable, uint32_t preferred, bool needs_program)
+{
+	const uint32_t best = planner_best(p, candidates, capable, preferred, needs_program);
+	uint32_t any;
+
+	if (!capable || (best != PLANNER_NOBODY && planner_is_available(p, best)))
+		return best;
+	any = planner_best(p, candidates, NULL, preferred, needs_program);
+	if (best == PLANNER_NOBODY ||
+		planner_rank(p, &p->members[any]) > planner_rank(p, &p->members[best]))
+		return any;
 	return best;
 }
 
@@ -449,7 +475,8 @@ static usec_t planner_due_at(
 }
 
 static enum planner_verdict planner_judge(struct planner *p, uint32_t manager,
-	const struct bitset *candidates, uint32_t preferred, uint32_t *to)
+	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred,
+	uint32_t *to)
 {
 	const struct planner_member *m = &p->members[manager];
 	const bool failed = m->active && m->outage == OUTAGE_FAILED;
@@ -460,7 +487,7 @@ static enum planner_verdict planner_judge(struct planner *p, uint32_t manager,
 		return planner_judge_staying(p, manager, candidates);
 	if (!candidates)
 		return PLANNER_FIXED;
-	*to = planner_choose(p, candidates, preferred, failed);
+	*to = planner_choose(p, candidates, capable, preferred, failed);
 	resort = *to == PLANNER_NOBODY || !planner_is_available(p, *to);
 	if (failed)
 		return *to != PLANNER_NOBODY && p->members[*to].outage == OUTAGE_NONE
@@ -491,11 +518,18 @@ static enum planner_cause planner_cause_of(const struct planner *p, uint32_t fro
 
 /* Remembers a node for planner_balance(), unless it is with its preferred manager. */
 static void planner_keep(struct planner *p, uint32_t node, uint32_t manager,
-	const struct bitset *candidates, uint32_t preferred)
+	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred)
 {
-	if (preferred == PLANNER_NOBODY) {
+	if (capable) {
+		const uint32_t best = planner_best(p, candidates, capable, PLANNER_NOBODY, false);
+
+		if (best == PLANNER_NOBODY || !planner_is_available(p, best))
+			capable = NULL;
+	}
+	if (preferred == PLANNER_NOBODY || !is_capable(capable, preferred)) {
 		p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
-		p->staying[p->n_staying++] = (struct planner_node){node, manager, candidates};
+		p->staying[p->n_staying++] =
+			(struct planner_node){node, manager, candidates, capable};
 	} else if (preferred != manager && !p->members[preferred].failing) {
 		p->displaced = xgrow(p->displaced, p->n_displaced, sizeof(*p->displaced));
 		p->displaced[p->n_displaced++] =
@@ -504,7 +538,7 @@ static void planner_keep(struct planner *p, uint32_t node, uint32_t manager,
 }
 
 enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t manager,
-	const struct bitset *candidates, uint32_t preferred)
+	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred)
 {
 	enum planner_verdict verdict;
 	uint32_t to = PLANNER_NOBODY;
@@ -517,10 +551,10 @@ enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t mana
 	assert(manager < p->n);
 	if (!planner_is_eligible(p, candidates, preferred))
 		preferred = PLANNER_NOBODY;
-	verdict = planner_judge(p, manager, candidates, preferred, &to);
+	verdict = planner_judge(p, manager, candidates, capable, preferred, &to);
 	p->counts[manager][verdict]++;
 	if (candidates && planner_is_available(p, manager))
-		planner_keep(p, node, manager, candidates, preferred);
+		planner_keep(p, node, manager, candidates, capable, preferred);
 	if (verdict != PLANNER_MOVES)
 		return verdict;
 	planner_append(p, &(struct planner_move){
@@ -529,6 +563,7 @@ enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t mana
 				  .to = to,
 				  .cause = planner_cause_of(p, manager, to),
 				  .preferred = to == preferred,
+				  .incapable = !is_capable(capable, to),
 				  .from_nodes = p->load[manager],
 				  .to_nodes = p->load[to],
 			  });
@@ -537,8 +572,8 @@ enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t mana
 	return verdict;
 }
 
-enum planner_verdict planner_assign(
-	struct planner *p, uint32_t node, const struct bitset *candidates, uint32_t preferred)
+enum planner_verdict planner_assign(struct planner *p, uint32_t node,
+	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred)
 {
 	uint32_t to = PLANNER_NOBODY;
 	enum planner_verdict verdict = candidates ? PLANNER_ORPHANED : PLANNER_UNMANAGED;
@@ -546,7 +581,7 @@ enum planner_verdict planner_assign(
 	if (!planner_is_eligible(p, candidates, preferred))
 		preferred = PLANNER_NOBODY;
 	if (candidates)
-		to = planner_choose(p, candidates, preferred, false);
+		to = planner_choose(p, candidates, capable, preferred, false);
 	if (to != PLANNER_NOBODY) {
 		verdict = PLANNER_MOVES;
 		planner_append(p, &(struct planner_move){
@@ -555,6 +590,7 @@ enum planner_verdict planner_assign(
 					  .to = to,
 					  .cause = PLANNER_BALANCED,
 					  .preferred = to == preferred,
+					  .incapable = !is_capable(capable, to),
 					  .to_nodes = p->load[to]++,
 				  });
 	}

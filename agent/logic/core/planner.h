@@ -23,6 +23,9 @@
  *    gone and one that is drained: it gets only nodes that would be orphaned otherwise. Once the
  *    program has failed, the member's nodes go at once to any active candidate whose program works.
  *    A member without a program gets none of these.
+ *  - Some members may be unable to drive a node, which the caller says by the set of the `capable` ones. While a
+ *    capable candidate is available, the node goes to no other, not even to its preferred manager or by
+ *    planner_balance(). Otherwise the rules above apply, and among members of one class a capable one comes first.
  *  - A member whose server shuts down gets no nodes. When it is gone, its nodes wait for `delay` only.
  *  - A node without candidates is not moved. If all its candidates are gone, and its manager too,
  *    it is orphaned until a candidate is active again.
@@ -120,6 +123,7 @@ struct planner_move {
 	uint32_t from, to;
 	enum planner_cause cause;
 	bool preferred; /* `to` was chosen as the node's preferred manager */
+	bool incapable; /* `to` is not among the node's capable members */
 	/* How many nodes both members had just before this move. */
 	size_t from_nodes, to_nodes;
 };
@@ -134,15 +138,16 @@ DEFINE_CLEANUP(struct planner *, planner_free)
 /* Decides about a node. manager and preferred may be PLANNER_NOBODY. candidates has indexes of members; others are
  * ignored. It must live until the last call of planner_balance(). NULL: the node has no candidates.
  * An empty set is something else: a node whose candidates have all been deleted is orphaned, and
- * waits until one of them joins again. The time it takes grows with the number of candidates. */
+ * waits until one of them joins again. The time it takes grows with the number of candidates.
+ * capable has the members that can drive the node, candidates or not, and must live as long. NULL: all can. */
 enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t manager,
-	const struct bitset *candidates, uint32_t preferred);
+	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred);
 
 /* In place of planner_add(): chooses a manager for a node that has none, as a failover would. The move is from
  * PLANNER_NOBODY, and has the cause PLANNER_BALANCED. PLANNER_MOVES; PLANNER_ORPHANED: no candidate is active;
  * PLANNER_UNMANAGED: candidates is NULL. */
-enum planner_verdict planner_assign(
-	struct planner *p, uint32_t node, const struct bitset *candidates, uint32_t preferred);
+enum planner_verdict planner_assign(struct planner *p, uint32_t node,
+	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred);
 
 /* Whether a preference for this member takes effect: it is available, and among the candidates. */
 bool planner_is_eligible(const struct planner *p, const struct bitset *candidates, uint32_t member);

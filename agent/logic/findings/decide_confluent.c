@@ -81,6 +81,18 @@ void decide_versions(const struct facts *facts, enum finding_id id, struct findi
 	decide_version(facts, id, list, "pyghmi", offsetof(struct member_facts, pyghmi));
 }
 
+void decide_no_method(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_count(list, id, f->nodes.legacy[LEGACY_NO_METHOD].n,
+		f->nodes.legacy[LEGACY_NO_METHOD].noderange);
+}
+
+void decide_megasol(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	findings_add_count(list, id, f->nodes.legacy[LEGACY_MEGASOL].n,
+		f->nodes.legacy[LEGACY_MEGASOL].noderange);
+}
+
 void decide_site_differs(const struct facts *facts, enum finding_id id, struct findings *list)
 {
 	CLEANUP(buf_done) struct buf b = BUF_INIT(FINDING_TEXT_MAX);

@@ -11,6 +11,7 @@
 #include "core/server_verdict.h"
 #include "core/stopping.h"
 #include "findings/dependencies.h"
+#include "findings/legacy.h"
 
 enum etcd_role { ETCD_ROLE_NONE, ETCD_ROLE_LEARNER, ETCD_ROLE_VOTER, ETCD_ROLE_EXTERNAL };
 
@@ -71,6 +72,10 @@ struct node_facts {
 	const char *first_broken, *why_broken;
 	size_t to_rebalance, ignored;
 	const char *why_rebalance, *first_ignored;
+	struct {
+		size_t n;
+		const char *noderange;
+	} legacy[LEGACY_SETTINGS];
 	struct {
 		struct node_example orphaned, left_alone, stranded, waiting, kept, no_other,
 			no_candidates;

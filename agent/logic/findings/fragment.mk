@@ -4,5 +4,6 @@ agent_libagent_a_SOURCES += \
 	%D%/facts.h \
 	%D%/findings.c %D%/findings.def %D%/findings.h \
 	%D%/holders.c %D%/holders.h \
+	%D%/legacy.c %D%/legacy.h \
 	%D%/merge.c %D%/merge.h \
 	%D%/verdict.c %D%/verdict.h

@@ -4,4 +4,5 @@ agent_libagent_a_SOURCES += \
 	%D%/history_upkeep.c %D%/history_upkeep.h \
 	%D%/node_scan.c %D%/node_scan.h \
 	%D%/outlook.c %D%/outlook.h \
-	%D%/summary.c %D%/summary.h
+	%D%/summary.c %D%/summary.h \
+	%D%/versions.c %D%/versions.h

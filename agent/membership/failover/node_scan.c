@@ -9,8 +9,10 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <string.h>
 
 #include "failover/env.h"
+#include "failover/versions.h"
 #include "base/bitset.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -32,6 +34,9 @@
 #define SLICE (4 * USEC_PER_MSEC)
 /* Nodes between two looks at the clock: one of them may take half a millisecond. */
 #define CATCH_UP 16
+/* Limits for the noderange in a finding. */
+#define NAMED_NODES 1024
+#define NAMED_BYTES 200
 
 /* A node for the planner. */
 struct scan_node {
@@ -57,7 +62,8 @@ struct node_scan {
 	struct planner_member *members;
 	const char **names; /* of the members, for the candidates */
 	uint32_t n, n_real;
-	bool over_limit; /* the roster does not have all members */
+	bool over_limit;	      /* the roster does not have all members */
+	struct bitset runs_3, runs_4; /* members by their version of confluent */
 	struct planner *planner;
 	struct candidates *candidates;
 	int64_t candidates_revision; /* of the database when they were made */
@@ -68,6 +74,7 @@ struct node_scan {
 	char *invalid;
 	struct node_scan_named named;
 	struct node_scan_gaps gaps;
+	const char **legacy[LEGACY_SETTINGS]; /* the first NAMED_NODES names of gaps.legacy */
 };
 
 /* ---- start, and restart ---- */
@@ -91,12 +98,30 @@ static void node_scan_clear(struct node_scan *s)
 	bitset_done(&s->named.by_preferring);
 	s->named = (struct node_scan_named){0};
 	bitset_done(&s->selected);
+	bitset_done(&s->runs_3);
+	bitset_done(&s->runs_4);
+	for (size_t i = 0; i < LEGACY_SETTINGS; i++)
+		free(TAKE(s->legacy[i]));
 	node_scan_gaps_done(&s->gaps);
 	s->db = NULL;
 }
 
+static void node_scan_name_legacy(struct node_scan *s, enum legacy_setting setting)
+{
+	const size_t n = s->gaps.legacy[setting].n;
+	CLEANUP(freep) char *text = noderange_fold(s->legacy[setting], MIN(n, (size_t)NAMED_NODES));
+	const bool whole = n <= NAMED_NODES && strlen(text) <= NAMED_BYTES;
+
+	s->gaps.legacy[setting].noderange =
+		xasprintf("%.*s%s", NAMED_BYTES, text, whole ? "" : "...");
+}
+
 static void node_scan_finish(struct node_scan *s, int rc, const char *why)
 {
+	for (enum legacy_setting i = 0; i < LEGACY_SETTINGS; i++) {
+		if (s->gaps.legacy[i].n)
+			node_scan_name_legacy(s, i);
+	}
 	s->took = loop_now(s->env->rt->loop) - s->began;
 	candidates_free(TAKE(s->candidates));
 	s->done(rc, why, s, s->arg);
@@ -162,6 +187,20 @@ static void node_scan_add_members(struct node_scan *s)
 			without ? 0 : roster_awaited_since(member_roster(env->member), list[i]);
 	}
 	s->n_real = s->n;
+}
+
+static void node_scan_read_versions(struct node_scan *s)
+{
+	const struct replica *replica = member_replica(s->env->member);
+
+	for (uint32_t i = 0; i < s->n_real; i++) {
+		const enum confluent_version version = versions_of_member(replica, s->names[i]);
+
+		if (version == CONFLUENT_3)
+			bitset_add(&s->runs_3, i);
+		else if (version == CONFLUENT_4_OR_LATER)
+			bitset_add(&s->runs_4, i);
+	}
 }
 
 static int node_scan_compare_names(const void *a, const void *b)
@@ -281,6 +320,7 @@ static int node_scan_begin(struct node_scan *s, const struct db *db, struct err 
 	s->revision = db_revision(s->db);
 	s->over_limit = roster_over_limit(member_roster(s->env->member));
 	node_scan_add_members(s);
+	node_scan_read_versions(s);
 	rc = s->options.drain ? node_scan_check_member(s, s->options.drain, err) : 0;
 	for (size_t i = 0; i < s->options.n_without && rc == 0; i++)
 		rc = node_scan_check_member(s, s->options.without[i], err);
@@ -435,12 +475,49 @@ static void node_scan_note_holders(
 	s->gaps.weakest = xstrdup(node->name);
 }
 
+/* A single server manages all nodes, and any member may claim one that has neither manager nor candidates. */
+static bool node_scan_may_get_4(struct node_scan *s, const struct scan_node *node)
+{
+	const struct bitset *candidates = node_scan_candidates_now(s, node->number, NULL);
+	uint32_t member;
+
+	bitset_foreach (member, &s->runs_4) {
+		if (member == node->manager || s->n_real == 1)
+			return true;
+		if (candidates ? bitset_has(candidates, member) : node->manager == PLANNER_NOBODY)
+			return true;
+	}
+	return false;
+}
+
+/* Returns the members that can drive the node; NULL: all. A node that needs confluent 3 counts as a gap. */
+static const struct bitset *node_scan_capable(struct node_scan *s, const struct scan_node *node)
+{
+	const struct bitset *capable = NULL;
+
+	if (bitset_empty(&s->runs_4))
+		return NULL;
+	for (enum legacy_setting i = 0; i < LEGACY_SETTINGS; i++) {
+		const size_t n = s->gaps.legacy[i].n;
+
+		if (!legacy_node_has(s->db, node->number, i) || !node_scan_may_get_4(s, node))
+			continue;
+		if (n < NAMED_NODES) {
+			s->legacy[i] = xgrow(s->legacy[i], n, sizeof(*s->legacy[i]));
+			s->legacy[i][n] = node->name;
+		}
+		s->gaps.legacy[i].n++;
+		capable = &s->runs_3;
+	}
+	return capable;
+}
+
 static void node_scan_add_node(struct node_scan *s, uint32_t index)
 {
 	struct scan_node *node = &s->nodes[index];
 	bool fixed =
 		node->manager == PLANNER_NOBODY || (s->over_limit && node->manager >= s->n_real);
-	const struct bitset *candidates;
+	const struct bitset *candidates, *capable;
 	uint32_t preferred;
 
 	/* it was deleted meanwhile */
@@ -458,11 +535,12 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 	candidates = fixed && !s->options.assign ? NULL : node_scan_candidates(s, node);
 	if (s->options.gaps && !fixed)
 		node_scan_note_holders(s, node, candidates);
+	capable = node_scan_capable(s, node);
 	if (s->options.assign)
-		node->verdict = planner_assign(s->planner, index, candidates, preferred);
+		node->verdict = planner_assign(s->planner, index, candidates, capable, preferred);
 	else
-		node->verdict =
-			planner_add(s->planner, index, node->manager, candidates, preferred);
+		node->verdict = planner_add(
+			s->planner, index, node->manager, candidates, capable, preferred);
 }
 
 /* ---- slices ---- */
@@ -647,6 +725,8 @@ struct node_scan_gaps node_scan_gaps_copy(const struct node_scan_gaps *gaps)
 	copy.first_ignored = xstrdup_null(gaps->first_ignored);
 	copy.first_unknown = xstrdup_null(gaps->first_unknown);
 	copy.weakest = xstrdup_null(gaps->weakest);
+	for (size_t i = 0; i < LEGACY_SETTINGS; i++)
+		copy.legacy[i].noderange = xstrdup_null(gaps->legacy[i].noderange);
 	return copy;
 }
 
@@ -658,6 +738,8 @@ void node_scan_gaps_done(struct node_scan_gaps *gaps)
 	free(gaps->first_ignored);
 	free(gaps->first_unknown);
 	free(gaps->weakest);
+	for (size_t i = 0; i < LEGACY_SETTINGS; i++)
+		free(gaps->legacy[i].noderange);
 	*gaps = (struct node_scan_gaps){0};
 }
 

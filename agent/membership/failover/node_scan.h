@@ -3,6 +3,8 @@
  * orders and the history, and the nodes from the copy of the database, a slice at a time. Used for
  * the leader's moves, and to answer what would happen if a member failed.
  *
+ * For a node that needs confluent 3 (findings/legacy.h) and might get a later one, only members that run 3 count as capable.
+ *
  * A new listing of the database makes the scan start again. Smaller changes do not: a move that was
  * planned on old data fails, because its transaction compares that data.
  *
@@ -19,6 +21,7 @@
 
 #include "base/usec.h"
 #include "core/planner.h"
+#include "findings/legacy.h"
 
 struct db;
 struct failover_env;
@@ -57,6 +60,11 @@ struct node_scan_gaps {
 	char *first_unknown; /* "mtg2, in n1" */
 	char *weakest;	     /* the node with a manager that the fewest members can manage */
 	unsigned holders;    /* their number */
+	/* Nodes with a setting that the confluent of their manager or of a candidate no longer takes. */
+	struct {
+		size_t n;
+		char *noderange; /* ends with "..." if it does not have all */
+	} legacy[LEGACY_SETTINGS];
 };
 
 /* Which members the scanned nodes have as candidates. */

@@ -5,6 +5,7 @@
 #include "copy/replica.h"
 #include "core/roster.h"
 #include "failover/env.h"
+#include "failover/versions.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/db.h"
@@ -14,6 +15,8 @@ struct outlook {
 	const struct failover_env *env;
 	struct node_scan *scan;
 	usec_t next; /* when the next scan may begin */
+	struct versions_watch watch;
+	uint64_t versions; /* their checksum when the last scan began */
 	struct failover_executor_outlook result;
 	void (*scanned)(void *arg);
 	void *arg;
@@ -143,13 +146,17 @@ usec_t outlook_update(struct outlook *o, uint64_t serial)
 	const struct node_scan_options options = {.balance = true, .gaps = true};
 	struct member *member = o->env->member;
 	const struct db *db = replica_db(member_replica(member));
+	uint64_t versions;
 
 	if (o->scan || !db || !roster_complete(member_roster(member)))
 		return USEC_NEVER;
-	if (o->result.serial == serial && o->result.changes == db_changes(db))
+	versions = versions_checksum(&o->watch, member_replica(member));
+	if (o->result.serial == serial && o->result.changes == db_changes(db) &&
+		o->versions == versions)
 		return USEC_NEVER;
 	if (loop_now(o->env->rt->loop) < o->next)
 		return o->next;
+	o->versions = versions;
 	o->result.serial = serial;
 	o->result.changes = db_changes(db);
 	o->scan = node_scan_new(o->env, &options, outlook_on_scanned, o);

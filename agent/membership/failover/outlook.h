@@ -2,8 +2,8 @@
  * Counts the nodes that would be left without a manager if theirs failed, while there is time to do
  * something about it, and finds out whether a rebalancing is due.
  *
- * That takes a scan of every node. So it is made only after changes of nodes or members, gives way
- * to all other work, and takes about a thirtieth of the time while they last.
+ * That takes a scan of every node. So it is made only after changes of nodes, members or their versions of
+ * confluent, gives way to all other work, and takes about a thirtieth of the time while they last.
  */
 #ifndef FAILOVER_OUTLOOK_H
 #define FAILOVER_OUTLOOK_H

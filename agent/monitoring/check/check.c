@@ -70,6 +70,7 @@ static const struct {
 	{"problems/unnamed", FINDING_FLOATING_UNUSED},
 	{"problems/address", FINDING_FLOATING_MEMBER},
 	{"problems/tftp", FINDING_TFTP},
+	{"problems/boot_files", FINDING_BOOT_FILES},
 	{"problems/ports", FINDING_BOOT_PORTS},
 };
 
@@ -97,6 +98,8 @@ void check_judge(
 		ret[problems[i].id] = deploys || problems[i].always
 					      ? report_text(report, problems[i].problem)
 					      : NULL;
+	if (report_flag(report, "no_pxe"))
+		ret[FINDING_BOOT_FILES] = NULL;
 	ret[FINDING_SITE_UUID] =
 		deploys && report_flag(report, "serves") && ours && !text_eq(ours, theirs) ? theirs
 											   : NULL;

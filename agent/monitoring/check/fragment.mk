@@ -4,7 +4,7 @@ agent_libagent_a_SOURCES += \
 	%D%/check.c %D%/check.h \
 	%D%/differences.c %D%/differences.h \
 	%D%/inspect.c %D%/inspect.h \
-	%D%/inspect_keys.c %D%/inspect_ports.c %D%/inspect_site.c \
+	%D%/inspect_boot.c %D%/inspect_keys.c %D%/inspect_ports.c %D%/inspect_site.c \
 	%D%/inspect_start.c %D%/inspect_tree.c \
 	%D%/inspection.c %D%/inspection.h \
 	%D%/inspector.c %D%/inspector.h \

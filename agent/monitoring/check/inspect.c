@@ -84,6 +84,7 @@ static void inspect_all(struct inspection *in)
 			inspect_pyghmi(in);
 			inspect_path(in);
 			inspect_keys(in);
+			inspect_boot_files(in);
 			inspect_floating(in);
 		}
 		if (serves && json_at(in->report, "uuid"))

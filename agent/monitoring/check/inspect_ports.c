@@ -27,11 +27,10 @@
 #define WEB_UUID     "/confluent-public/site/confluent_uuid"
 #define WEB_API	     "/confluent-api/"
 #define TFTP_PORT    69
-#define TFTP_FILE    "confluent/x86_64/ipxe.efi"
 #define TFTP_WAIT_MS 1500
 #define TABLE_MAX    ((size_t)16 << 20)
 
-enum { TFTP_DATA = 3 };
+enum { TFTP_READ = 1, TFTP_DATA = 3 };
 
 /* ---- UDP ---- */
 
@@ -45,50 +44,74 @@ static bool udp_listens(int port)
 	       (inspect_read(&table, "/proc/net/udp6") == 0 && strstr(buf_cstr(&table), wanted));
 }
 
-/* NULL: one of the addresses sends the file. */
-static const char *tftp_ask(int fd, const struct address_list *addresses)
+/* 0: one of the addresses sends the file. -ENOENT: the server refuses it. Each file needs a socket of its own, because
+ * an answer does not name the file. */
+static int tftp_ask(const char *file, const struct address_list *addresses)
 {
-	static const char request[] = "\0\1" TFTP_FILE "\0octet", enough[] = "\0\5\0\0only a test";
+	static const char enough[] = "\0\5\0\0only a test";
+	CLEANUP(freep) char *request = xasprintf("%c%c%s%coctet", 0, TFTP_READ, file, 0);
+	const size_t size = 2 + strlen(file) + 1 + sizeof("octet");
+	CLEANUP(closep) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_in peer = {.sin_family = AF_INET, .sin_port = htons(TFTP_PORT)};
 	struct pollfd wait = {.fd = fd, .events = POLLIN};
-	const char *why = "no answer";
 	socklen_t len = sizeof(peer);
 	unsigned asked = 0;
+	int rc = -ETIMEDOUT;
 	char answer[4];
 
+	if (fd < 0)
+		return -errno;
 	for (size_t i = 0; i < addresses->n; i++) {
 		if (inet_pton(AF_INET, addresses->at[i], &peer.sin_addr) == 1)
-			asked += sendto(fd, request, sizeof(request), 0, (struct sockaddr *)&peer,
-					 len) > 0;
+			asked += sendto(fd, request, size, 0, (struct sockaddr *)&peer, len) > 0;
 	}
 	if (!asked)
-		return NULL;
+		return 0;
 	for (; asked && poll(&wait, 1, TFTP_WAIT_MS) > 0; asked--) {
 		if (recvfrom(fd, answer, sizeof(answer), 0, (struct sockaddr *)&peer, &len) < 2)
 			continue;
 		if (answer[1] == TFTP_DATA) {
 			(void)sendto(fd, enough, sizeof(enough), 0, (struct sockaddr *)&peer, len);
-			return NULL;
+			return 0;
 		}
-		why = "the server refuses " TFTP_FILE;
+		rc = -ENOENT;
 	}
-	return why;
+	return rc;
+}
+
+/* A failure may take TFTP_WAIT_MS, so the first one ends the test. All have the same remedy. */
+static void ports_try_tftp(struct inspection *in, const struct address_list *addresses)
+{
+	CLEANUP(json_freep) json *files = inspect_offered_files();
+	const json *file;
+
+	json_foreach (file, files) {
+		const int rc = tftp_ask(json_name(file), addresses);
+
+		if (rc == 0)
+			continue;
+		if (rc == -ENOENT)
+			inspect_problem(in, "tftp", "the server refuses %s", json_name(file));
+		else if (rc == -ETIMEDOUT)
+			inspect_problem(in, "tftp", "no answer");
+		else
+			inspect_problem(in, "tftp", "cannot open a socket: %s", strerror(-rc));
+		return;
+	}
 }
 
 static void ports_try_udp(struct inspection *in, const struct address_list *addresses)
 {
 	static const int confluent[] = {67, 1900, 4011};
-	CLEANUP(closep) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	const char *why = "nothing is listening on UDP port 69";
 
 	for (size_t i = 0; i < ARRAY_SIZE(confluent); i++) {
 		if (!udp_listens(confluent[i]))
 			inspect_problem(in, "ports", "%d", confluent[i]);
 	}
 	if (udp_listens(TFTP_PORT))
-		why = fd < 0 ? "cannot open a socket" : tftp_ask(fd, addresses);
-	if (why)
-		inspect_problem(in, "tftp", "%s", why);
+		ports_try_tftp(in, addresses);
+	else
+		inspect_problem(in, "tftp", "nothing is listening on UDP port 69");
 }
 
 /* ---- the web server ---- */

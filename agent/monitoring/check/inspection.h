@@ -34,10 +34,13 @@ int inspect_read(struct buf *b, const char *fmt, ...) PRINTF_LIKE(2, 3);
 const char *inspect_next(DIR *folder);
 uint64_t inspect_checksum(uint64_t seed, const void *data, size_t len);
 void inspect_set_checksum(json *object, const char *name, const char *prefix, uint64_t checksum);
+/* Returns a new object whose names are the paths that the installed confluent tells nodes to load by TFTP. */
+json *inspect_offered_files(void);
 
 /* The parts. inspect_site() comes first, because the others need the UUID in its report. */
 void inspect_site(struct inspection *in);
 void inspect_keys(struct inspection *in);
+void inspect_boot_files(struct inspection *in);
 void inspect_floating(struct inspection *in);
 /* full: it also sends requests, and tries the ports for UDP. */
 void inspect_ports(struct inspection *in, bool full);

@@ -10,6 +10,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/candidates.h"
+#include "model/deployment.h"
 
 #define SLICE 128 /* nodes; each may have a costly expression */
 
@@ -18,11 +19,17 @@ struct offers {
 	json *report;
 	struct loop_defer *slice;
 	uint32_t next;
+	bool offers; /* to one of the nodes so far */
 	offers_done_fn *done;
 	void *arg;
 };
 
-enum verdict { MAY_OFFER, OFFERS_NOTHING, UNFINISHED };
+enum verdict { MAY_OFFER, OFFERS_NO_PXE, OFFERS_NOTHING, UNFINISHED };
+
+static bool offers_lack_boot_files(const struct offers *o)
+{
+	return report_text(o->report, "problems/boot_files") != NULL;
+}
 
 /* A node without candidates gets offers from all members. */
 static enum verdict offers_visit_nodes(
@@ -34,11 +41,14 @@ static enum verdict offers_visit_nodes(
 		const struct bitset *set;
 
 		if (!bitset_next(db_nodes(db), o->next, &node))
-			return o->next ? OFFERS_NOTHING : MAY_OFFER;
+			return o->offers || !o->next ? OFFERS_NO_PXE : OFFERS_NOTHING;
 		o->next = node + 1;
 		set = candidates_of(candidates, node, NULL, NULL);
-		if (!set || bitset_has(set, self))
+		if (set && !bitset_has(set, self))
+			continue;
+		if (!offers_lack_boot_files(o) || deployment_allows_pxe(db, node))
 			return MAY_OFFER;
+		o->offers = true;
 	}
 	return UNFINISHED;
 }
@@ -71,18 +81,21 @@ static void offers_on_slice(void *arg)
 {
 	struct offers *o = arg;
 	const struct member *member = o->env->parts->member;
+	const bool uninitialized = report_text(o->report, "problems/initialize");
 	enum verdict verdict = MAY_OFFER;
 	CLEANUP(json_freep) json *report = NULL;
 
-	if (member && report_text(o->report, "problems/initialize"))
+	if (member && (uninitialized || offers_lack_boot_files(o)))
 		verdict = offers_continue(o, member);
 	if (verdict == UNFINISHED) {
 		loop_defer_schedule(o->slice);
 		return;
 	}
 	report = TAKE(o->report);
-	if (verdict == OFFERS_NOTHING)
+	if (verdict == OFFERS_NOTHING && uninitialized)
 		json_set_bool(report, "no_offers", true);
+	if (verdict != MAY_OFFER)
+		json_set_bool(report, "no_pxe", true);
 	o->done(report, o->arg);
 }
 

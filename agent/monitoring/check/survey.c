@@ -81,8 +81,8 @@ static const struct test {
 } tests[] = {
 	{"members", "each member answers, starts at boot, and reaches each other one",
 		NEEDS_NOTHING, FINDING_UNCHECKED, FINDING_CHECK_UNREACHED},
-	{"programs", "confluent and pyghmi have the same version on all members", NEEDS_CONFLUENT,
-		FINDING_VERSIONS, FINDING_COMMAND_PATH},
+	{"programs", "each confluent reports its version, and supports the methods of its nodes",
+		NEEDS_CONFLUENT, FINDING_VERSIONS, FINDING_COMMAND_PATH},
 	{"files", "/var/lib/confluent is the same on all members", NEEDS_FILES,
 		FINDING_FILES_UNREADABLE, FINDING_FILES_DENIED},
 	{"initialize",
@@ -173,7 +173,7 @@ static void judge_versions(const struct check_survey *s, struct findings *list)
 	finding_rows[FINDING_VERSIONS].decide(&facts, FINDING_VERSIONS, list);
 }
 
-/* The members test confluent's setup all the time, and share the result. */
+/* The members test confluent's setup and the methods of nodes all the time. */
 static void judge_setups(const struct check_survey *s, struct findings *list)
 {
 	CLEANUP(gather_done) struct gather g = {0};
@@ -184,7 +184,8 @@ static void judge_setups(const struct check_survey *s, struct findings *list)
 		enum finding_id id = finding_find(f->id);
 
 		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_START ||
-			id == FINDING_CONFLUENT_PORT)
+			id == FINDING_CONFLUENT_PORT || id == FINDING_NO_METHOD ||
+			id == FINDING_CONSOLE_METHOD)
 			findings_add_clone(list, f)->level = finding_rows[id].level;
 	}
 }

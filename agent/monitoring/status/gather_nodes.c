@@ -107,6 +107,10 @@ void gather_nodes(struct gather *g)
 	f->nodes.broken = outlook->gaps.broken;
 	f->nodes.first_broken = outlook->gaps.first_broken;
 	f->nodes.why_broken = outlook->gaps.why_broken;
+	for (size_t i = 0; i < LEGACY_SETTINGS; i++) {
+		f->nodes.legacy[i].n = outlook->gaps.legacy[i].n;
+		f->nodes.legacy[i].noderange = outlook->gaps.legacy[i].noderange;
+	}
 	if (alone)
 		return;
 	gather_counts(g, &counts);

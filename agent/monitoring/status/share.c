@@ -32,6 +32,7 @@ struct status_share {
 	int64_t written; /* the revision of the last write */
 	int64_t behind;	 /* the lease of the last write, if that has said "behind"; else 0 */
 	usec_t paid_at;	 /* when the writes so far will have been one a period */
+	char *confluent; /* the last version that was written */
 };
 
 /* ---- this member's key ---- */
@@ -160,13 +161,16 @@ void share_update(
 	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
 	const struct store_kv *kv = replica_get(replica, share->path);
 	usec_t now = loop_now(share->loop);
+	/* The leader must not go on moving nodes by the former version. */
+	const bool urgent = facts->confluent && share->confluent &&
+			    !text_eq(facts->confluent, share->confluent);
 	struct coord_fence fence;
 
 	member_fence(share->member, &fence);
 	if (!facts->behind || share->behind != fence.lease)
 		share->behind = 0;
 	if (share->call || !fence.may_write || share->behind ||
-		share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD)
+		(!urgent && share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD))
 		return;
 	if (facts->behind) {
 		if (buf_str(&value, share_behind(facts)) < 0)
@@ -184,6 +188,10 @@ void share_update(
 		return;
 	share->paid_at = usec_max(share->paid_at, now) + WRITE_PERIOD;
 	share->behind = facts->behind ? fence.lease : 0;
+	if (facts->confluent) {
+		free(share->confluent);
+		share->confluent = xstrdup(facts->confluent);
+	}
 	share_write(share, &value, fence.lease, kv ? kv->mod_revision : 0);
 }
 
@@ -203,6 +211,7 @@ void share_free(struct status_share *share)
 		return;
 	etcd_cancel(share->call);
 	free(share->path);
+	free(share->confluent);
 	free(share);
 }
 

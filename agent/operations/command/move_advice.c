@@ -44,6 +44,27 @@ static void advice_add(
 	json_add_str(warnings, text);
 }
 
+static void advice_add_incapable(const struct node_scan *scan, json *warnings)
+{
+	const struct planner_move *moves;
+	const size_t n_moves = planner_moves(node_scan_planner(scan), &moves);
+	CLEANUP(freep) const char **names = xcalloc(n_moves + 1, sizeof(*names));
+	CLEANUP(freep) char *some = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; i < n_moves; i++) {
+		if (moves[i].incapable)
+			names[n++] = node_scan_node_name(scan, moves[i].node);
+	}
+	if (n == 0)
+		return;
+	some = row_names_text(names, n);
+	command_note(warnings,
+		"%s need%s confluent 3, but no other available candidate runs that; collective "
+		"status has the remedy",
+		some, n == 1 ? "s" : "");
+}
+
 void move_advice_add(const struct command_env *env, const struct node_scan *scan, json *warnings)
 {
 	const struct planner *planner = node_scan_planner(scan);
@@ -58,6 +79,7 @@ void move_advice_add(const struct command_env *env, const struct node_scan *scan
 		if (gets[i] && m->failing)
 			advice_add(env, m->name, gets[i], warnings);
 	}
+	advice_add_incapable(scan, warnings);
 }
 
 /* ---- names of BMCs ---- */

@@ -13,7 +13,8 @@ struct command_env;
 struct name_survey;
 struct node_scan;
 
-/* Adds a text to the array for each such member to which the scan moves nodes. */
+/* Adds a text to the array for each such member to which the scan moves nodes, and one for the nodes that
+ * go to a version of confluent that can't drive them. */
 void move_advice_add(const struct command_env *env, const struct node_scan *scan, json *warnings);
 
 /* Has the members resolve the names of the BMCs of a manager's nodes, as name_survey_new() does. NULL: there is nothing to wait

@@ -246,6 +246,13 @@ static json *rebalance_notes(const struct rebalance *r)
 		command_note(notes.list,
 			CANDIDATES_PREFERRED " of %s%s is ignored: it is not a candidate",
 			gaps->first_ignored, gaps->ignored == 1 ? "" : " and other nodes");
+	for (size_t i = 0; i < LEGACY_SETTINGS; i++) {
+		if (gaps->legacy[i].n)
+			command_note(notes.list,
+				"%s can use only confluent 3, which limits the moves; collective "
+				"status has the remedy",
+				gaps->legacy[i].noderange);
+	}
 	if (r->assign)
 		notes_assignment(&notes, max);
 	else

@@ -43,8 +43,7 @@ class Operator(threading.Thread):
 @pytest.mark.confluent
 @pytest.mark.takes(80)
 def test_power_commands_work_while_the_servers_move_to_another_network(new_site, tmp_path):
-    # The stand-ins have different versions.
-    site = shipped.start(new_site, ttl=15, status={"silence": "versions"})
+    site = shipped.start(new_site, ttl=15)
     agents = list(site.agents)
     room = Room(site, tmp_path, agents)
     add_network(agents, NEW + "/24")

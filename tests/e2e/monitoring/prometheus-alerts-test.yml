@@ -190,7 +190,7 @@ tests:
     input_series:
       - {series: 'up{job="collective", instance="a"}', values: 1x60}
       - {series: 'collective_quorum{job="collective", instance="a"}', values: 1x60}
-      - {series: 'collective_finding{job="collective", instance="a", id="versions", level="warning", silenced="false"}', values: _x5 1x55}
+      - {series: 'collective_finding{job="collective", instance="a", id="config_differs", level="warning", silenced="false"}', values: _x5 1x55}
     promql_expr_test:
       - expr: group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[2h]))
         eval_time: 35m

@@ -231,7 +231,7 @@ def test_services_are_asked_what_a_node_asks(dep):
     one, two, three = dep.servers
     one.close(443)
     one.close(69)
-    two.api, two.has_ipxe = 503, False
+    two.api, two.boot_files = 503, ()
     three.show_certificate(one)
     assert "tftp" not in dict(found(check(one.agent))), "no node may use PXE"
     one.agent.run("nodedefine pxe deployment.useinsecureprotocols=firmware")
@@ -240,11 +240,46 @@ def test_services_are_asked_what_a_node_asks(dep):
     expect_finding("web_server", report, "mgt1", "refused")
     expect_finding("tftp", report, "mgt1", "port 69")
     expect_finding("web_server", report, "mgt2", "/confluent-api/ returns status 503")
-    expect_finding("tftp", report, "mgt2", "ipxe.efi")
+    expect_finding("tftp", report, "mgt2", "refuses confluent/x86_64/ipxe")
     expect_finding("web_certificate", report, "mgt3", three.agent.host.ip)
     assert len(report["findings"]) == 5
     finding = wait_finding(two.agent, "web_server", "mgt1", deadline=EVENTUALLY)
     assert finding["text"].endswith("nothing is listening on port 443")
+
+
+# As after an upgrade: confluent offers further files, and the TFTP folder is still that of version 3.
+UPGRADED = """
+mount -t tmpfs none /opt; mount -t tmpfs none /var/lib
+mkdir -p /opt/confluent/lib/python/confluent/discovery/protocols /var/lib/tftpboot/confluent/x86_64
+touch /var/lib/tftpboot/confluent/x86_64/ipxe.efi /var/lib/tftpboot/confluent/x86_64/ipxe.kkpxe
+printf "name = b'confluent/%s'\\n" x86_64/ipxe.kkpxe x86_64/ipxe-shim.efi aarch64/ipxe-shim.efi \\
+    >/opt/confluent/lib/python/confluent/discovery/protocols/pxe.py
+"""
+
+
+@pytest.mark.stand_in
+def test_the_boot_files_are_those_that_the_installed_confluent_offers(stand_ins):
+    def problems():
+        return {f["id"]: f["text"] for f in check(one.agent)["findings"] if f["id"] in ("boot_files", "tftp")}
+
+    one, two, _ = stand_ins.servers
+    two.boot_files = "ipxe.efi", "ipxe.kkpxe"
+    two.shell(UPGRADED)
+    try:
+        one.agent.run("nodedefine pxe")
+        assert problems() == {}, "no node may use PXE"
+        one.agent.run("nodeattrib pxe deployment.useinsecureprotocols=firmware")
+        assert one.agent.collective("status", "--wait", "--timeout", "1").rc != 0
+        assert wait_finding(one.agent, "boot_files", "mgt2")["text"].endswith("offers: confluent/x86_64/ipxe-shim.efi")
+        two.shell("touch /var/lib/tftpboot/confluent/x86_64/ipxe-shim.efi")
+        assert problems()["tftp"].endswith("mgt2: the server refuses confluent/x86_64/ipxe-shim.efi")
+        two.shell("mkdir /opt/confluent/lib/ipxe; touch /opt/confluent/lib/ipxe/ipxe-aarch64.efi")
+        assert problems() == {"boot_files": "the TFTP folder of mgt2 lacks boot files that confluent offers: "
+                                            "confluent/aarch64/ipxe-shim.efi"}
+    finally:
+        two.shell("umount /opt /var/lib")
+        one.agent.run("noderemove pxe")
+    assert one.agent.collective("status", "--wait").rc == 0
 
 
 def test_the_last_candidate_that_serves_a_node_is_not_stopped(dep):

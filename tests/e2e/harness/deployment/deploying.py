@@ -31,9 +31,13 @@ def newc(name, data):
     return head + bytes(-len(head) % 4) + data + bytes(-len(data) % 4)
 
 
+# Those that `osdeploy initialize -p` installs for x86_64.
+BOOT_FILES = "ipxe.efi", "ipxe.kkpxe", "ipxe-shim.efi"
+
+
 class Deployer(Server):
     """`files` is its /var/lib/confluent, `etc` its /etc/confluent. `api` is the status of /confluent-api/, or None for
-    confluent's."""
+    confluent's. `boot_files` are those that its TFTP server sends."""
 
     UDP_PORTS = {67, 69, 1900, 4011}  # at which the test listens
 
@@ -46,7 +50,7 @@ class Deployer(Server):
         agent.enter = [*agent.enter, "unshare", "--mount"]
         self.etc, self.site = pathlib.Path(self.folder), self.files / "public/site"
         self.udp, self.web, self.tls = {}, None, None
-        self.api, self.has_ipxe = None, True
+        self.api, self.boot_files = None, BOOT_FILES
 
     def shell(self, script, *arguments, **kwargs):
         """Runs it in the agent's mount namespace."""
@@ -104,7 +108,7 @@ class Deployer(Server):
             made = socket.socket(type=socket.SOCK_DGRAM)
             made.bind(("", port))
             return made
-        self.api, self.has_ipxe = None, True
+        self.api, self.boot_files = None, BOOT_FILES
         self.show_certificate(self)
         for port in self.UDP_PORTS - set(self.udp):
             self.udp[port] = self.agent.host.run(lambda port=port: bind(port))
@@ -130,7 +134,7 @@ class Deployer(Server):
         with contextlib.suppress(OSError):
             while (got := listener.recvfrom(512))[0]:
                 if got[0].startswith(b"\0\1"):
-                    found = self.has_ipxe and got[0] == b"\0\1confluent/x86_64/ipxe.efi\0octet\0"
+                    found = got[0].decode() in (f"\0\1confluent/x86_64/{name}\0octet\0" for name in self.boot_files)
                     listener.sendto(b"\0\3\0\1iPXE" if found else b"\0\5\0\1not found\0", got[1])
 
     def api_status(self):

@@ -63,7 +63,7 @@ static void add_all(void)
 	planner_free(p);
 	p = planner_new(&config);
 	for (uint32_t i = 0; i < n_nodes; i++)
-		planner_add(p, i, manager[i], &sets[set_of[i]], preferred[i]);
+		planner_add(p, i, manager[i], &sets[set_of[i]], NULL, preferred[i]);
 }
 
 /* Returns how many slices it took. */

@@ -96,7 +96,7 @@ static enum planner_verdict verdict(const struct planner_config *config, uint32_
 
 	bitset_add(&candidates, 0);
 	bitset_add(&candidates, 1);
-	return planner_add(p, 0, manager, &candidates, PLANNER_NOBODY);
+	return planner_add(p, 0, manager, &candidates, NULL, PLANNER_NOBODY);
 }
 
 START_TEST(nodes_wait_for_the_delay_only_and_avoid_a_member_that_shuts_down)

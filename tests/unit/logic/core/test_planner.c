@@ -77,7 +77,7 @@ static size_t n_moves(void)
 
 static const char *verdict(uint32_t node, uint32_t manager, const struct bitset *set)
 {
-	return planner_verdict_name(planner_add(p, node, manager, set, PLANNER_NOBODY));
+	return planner_verdict_name(planner_add(p, node, manager, set, NULL, PLANNER_NOBODY));
 }
 
 START_TEST(holders_are_the_manager_and_the_candidates_that_work)
@@ -202,17 +202,72 @@ START_TEST(between_drained_members_a_node_moves_for_a_failure_only)
 }
 END_TEST
 
+/* A node of mgt2, which is gone, prefers mgt1. Only mgt3 is capable, and it has more nodes. */
+static const struct {
+	struct planner_member mgt1, mgt3;
+	uint32_t to;
+} capable_cases[] = {
+	{{.active = true}, {.active = true}, 2},
+	{{.active = true}, {.active = true, .failing = true}, 2},
+	{{.active = true}, {.active = true, .moved_at = S(190)}, 2},
+	{{.active = true, .draining = true}, {.active = true, .draining = true}, 2},
+	{{.active = false}, {.active = true, .draining = true}, 2},
+	{{.active = true}, {.active = true, .draining = true}, 0},
+	{{.active = true}, {.active = true, .outage = OUTAGE_DOWN}, 0},
+	{{.active = true}, {.active = true, .shut_down = true}, 0},
+	{{.active = true}, {.active = false}, 0},
+};
+
+START_TEST(a_node_goes_to_a_capable_member_while_one_is_available)
+{
+	const struct bitset *candidates = set_of(0, 1, 2, -1), *capable = set_of(1, 2, -1);
+
+	trio[0] = capable_cases[_i].mgt1;
+	trio[2] = capable_cases[_i].mgt3;
+	trio[2].nodes = 100;
+	begin();
+	ck_assert_int_eq(planner_add(p, 0, 1, candidates, capable, 0), PLANNER_MOVES);
+	ck_assert_int_eq(planner_assign(p, 1, candidates, capable, 0), PLANNER_MOVES);
+	for (size_t i = 0; i < 2; i++) {
+		ck_assert_uint_eq(move(i)->to, capable_cases[_i].to);
+		ck_assert(move(i)->incapable == (capable_cases[_i].to == 0));
+	}
+}
+END_TEST
+
+/* Balances six nodes of mgt3, half of which prefer mgt1. */
+static void balance_among(const struct bitset *capable)
+{
+	trio[1].active = true;
+	trio[2].nodes = 6;
+	begin();
+	for (uint32_t i = 0; i < 6; i++)
+		planner_add(p, i, 2, set_of(0, 1, 2, -1), capable, i % 2 ? 0 : PLANNER_NOBODY);
+	while (!planner_balance(p, 100))
+		continue;
+}
+
+START_TEST(balancing_uses_other_members_only_if_no_capable_one_is_available)
+{
+	balance_among(set_of(1, 2, -1));
+	ck_assert_uint_eq(planner_load(p, 0), 0);
+	ck_assert_uint_eq(planner_load(p, 1), 3);
+	balance_among(set_of(-1));
+	ck_assert_uint_eq(planner_load(p, 0), 3);
+}
+END_TEST
+
 START_TEST(a_failing_member_keeps_its_nodes_and_gets_only_those_without_another_candidate)
 {
 	trio[0].failing = true;
 	trio[2].nodes = 100;
 	begin();
 	ck_assert_str_eq(verdict(1, 0, set_of(0, 2, -1)), "stays");
-	ck_assert_int_eq(planner_add(p, 2, 1, set_of(0, 1, 2, -1), 0), PLANNER_MOVES);
+	ck_assert_int_eq(planner_add(p, 2, 1, set_of(0, 1, 2, -1), NULL, 0), PLANNER_MOVES);
 	ck_assert_uint_eq(move(0)->to, 2);
 	ck_assert_str_eq(verdict(3, 1, set_of(0, 1, -1)), "moves");
 	ck_assert_uint_eq(move(1)->to, 0);
-	ck_assert_int_eq(planner_add(p, 4, 2, set_of(0, 2, -1), 0), PLANNER_STAYS);
+	ck_assert_int_eq(planner_add(p, 4, 2, set_of(0, 2, -1), NULL, 0), PLANNER_STAYS);
 	ck_assert_str_eq(verdict(5, 2, set_of(0, 2, -1)), "stays");
 	while (!planner_balance(p, 100))
 		continue;
@@ -518,7 +573,7 @@ static double seconds_for(uint32_t n)
 
 	begin();
 	for (uint32_t i = 0; i < n; i++)
-		planner_add(p, i, 1, set, PLANNER_NOBODY);
+		planner_add(p, i, 1, set, NULL, PLANNER_NOBODY);
 	ck_assert_uint_eq(n_moves(), n);
 	ck_assert_uint_le(planner_load(p, 0) - planner_load(p, 2), 1);
 	return (double)(clock() - began) / CLOCKS_PER_SEC;
@@ -560,6 +615,9 @@ static Suite *planner_suite(void)
 	tcase_add_test(tc, a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works);
 	tcase_add_loop_test(
 		tc, a_member_with_an_outage_gets_only_nodes_that_would_be_orphaned, 0, 2);
+	tcase_add_loop_test(tc, a_node_goes_to_a_capable_member_while_one_is_available, 0,
+		ARRAY_SIZE(capable_cases));
+	tcase_add_test(tc, balancing_uses_other_members_only_if_no_capable_one_is_available);
 	tcase_add_test(tc, the_delay_is_waited_for);
 	tcase_add_test(tc, an_unknown_manager_is_gone_for_any_delay);
 	tcase_add_test(tc, the_wakeup_is_when_the_first_node_is_due);

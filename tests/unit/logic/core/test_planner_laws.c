@@ -62,7 +62,7 @@ static void check_a_snapshot(uint64_t seed)
 		for (uint32_t m = 0; m < n; m++)
 			if (bits[i] >> m & 1)
 				bitset_add(&sets[i], m);
-		planner_add(p, i, managers[i], &sets[i], PLANNER_NOBODY);
+		planner_add(p, i, managers[i], &sets[i], NULL, PLANNER_NOBODY);
 	}
 	n_given = planner_moves(p, &moves);
 	for (size_t k = 0; k < n_given; k++) {
@@ -126,7 +126,7 @@ static uint32_t next_manager(const struct planner_config *config, uint32_t manag
 	for (uint32_t m = 0; m < config->n; m++)
 		if (candidates >> m & 1 && (last_resort || !config->members[m].draining))
 			bitset_add(&set, m);
-	planner_add(p, 0, manager, &set, PLANNER_NOBODY);
+	planner_add(p, 0, manager, &set, NULL, PLANNER_NOBODY);
 	bitset_done(&set);
 	if (planner_moves(p, &moves))
 		manager = moves[0].to;

@@ -66,7 +66,7 @@ static usec_t stays(usec_t moved_at)
 	uint64_t both = 3;
 	const struct bitset candidates = {&both, 1};
 
-	return planner_add(p, 0, 1, &candidates, PLANNER_NOBODY) == PLANNER_WAITS
+	return planner_add(p, 0, 1, &candidates, NULL, PLANNER_NOBODY) == PLANNER_WAITS
 		       ? planner_wakeup(p) - r.now
 		       : 0;
 }

@@ -529,6 +529,10 @@ START_TEST(rows_about_nodes)
 	facts.nodes.most_affected = "mgt2";
 	expect_finding("no_other_candidate", "degraded", "3 nodes can't fail over");
 	ck_assert_str_eq(list.at[0].command, "collective plan --without mgt2");
+	facts.nodes.legacy[LEGACY_MEGASOL].n = 2;
+	facts.nodes.legacy[LEGACY_MEGASOL].noderange = "n[1:2]";
+	expect_finding("console_method", "degraded",
+		"2 nodes have a console.method that confluent 4 lacks: n[1:2]");
 	facts.nodes.unusable = 1;
 	expect_finding("unusable_candidates", "degraded", "1 node has invalid candidates");
 	facts.nodes.unknown = 1;

@@ -97,6 +97,38 @@ usec_t replica_age(const struct replica *replica)
 	return 0;
 }
 
+/* For these two the copy never lags. */
+static const struct store_kv *copy_of(const struct kv_key *k)
+{
+	static struct store_kv kv;
+	const char *path = text_after(k->key, PREFIX);
+
+	kv = (struct store_kv){.key = path,
+		.key_len = strlen(path),
+		.value = k->value,
+		.value_len = strlen(k->value),
+		.mod_revision = k->mod};
+	return &kv;
+}
+
+const struct store_kv *replica_get(const struct replica *replica UNUSED, const char *key)
+{
+	for (const struct kv_key *k = world.kv.keys; k < world.kv.keys + world.kv.n; k++) {
+		if (k->mod && text_eq(text_after(k->key, PREFIX), key))
+			return copy_of(k);
+	}
+	return NULL;
+}
+
+void replica_each_below(const struct replica *replica UNUSED, const char *folder,
+	void (*fn)(const struct store_kv *kv, void *arg), void *arg)
+{
+	for (const struct kv_key *k = world.kv.keys; k < world.kv.keys + world.kv.n; k++) {
+		if (k->mod && text_starts(text_after(k->key, PREFIX), folder))
+			fn(copy_of(k), arg);
+	}
+}
+
 void replica_listen(struct replica *replica, struct replica_listener *listener)
 {
 	(void)replica;

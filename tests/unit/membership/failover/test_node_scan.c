@@ -395,6 +395,55 @@ START_TEST(a_node_in_too_many_groups_is_reported_and_stays)
 }
 END_TEST
 
+static void set(const char *owner, const char *attribute, const char *value)
+{
+	CLEANUP(freep) char *key = xasprintf(PREFIX "%s/%s", owner, attribute);
+
+	kv_put(&world.kv, key, value);
+}
+
+static void expect_legacy(enum legacy_setting setting, size_t n, const char *noderange)
+{
+	ck_assert_uint_eq(node_scan_gaps(scan)->legacy[setting].n, n);
+	ck_assert_pstr_eq(node_scan_gaps(scan)->legacy[setting].noderange, noderange);
+}
+
+START_TEST(nodes_that_need_confluent_3_are_named_and_kept_from_4)
+{
+	const struct node_scan_options options = {.every_node = true};
+
+	world_begin();
+	world_group("bmcs", NULL, NULL);
+	set("groups/bmcs", "hardwaremanagement.manager", "{node}-bmc");
+	world_nodes(1, 5, "bmcs", "mgt2", "mgt1,mgt2,mgt3");
+	world_nodes(6, 6, "", "mgt2", "mgt1,mgt2,mgt3");
+	world_nodes(7, 7, "bmcs", "mgt2", "mgt2,mgt3");
+	world_nodes(8, 8, "bmcs", "mgt1", NULL);
+	world_nodes(9, 9, "bmcs", "mgt3", NULL);
+	set("nodes/n2", "hardwaremanagement.method", "");
+	set("nodes/n3", "hardwaremanagement.method", "{custom.unset}");
+	set("nodes/n4", "hardwaremanagement.method", "redfish");
+	set("nodes/n4", "console.method", "megasol");
+	set("nodes/n5", "hardwaremanagement.method", "ipmi");
+	set("status", "mgt1", "no JSON");
+	set("status", "mgt3", "{\"confluent\":\"3.15.6\"}");
+	world_gone("mgt2");
+	run_scan(&options);
+	expect_legacy(LEGACY_NO_METHOD, 0, NULL);
+	ck_assert_str_eq(target("n1"), "mgt1");
+
+	set("status", "mgt1", "{\"confluent\":\"4.1.0.dev1\"}");
+	run_scan(&options);
+	expect_legacy(LEGACY_NO_METHOD, 4, "n[1:3,8]");
+	expect_legacy(LEGACY_MEGASOL, 1, "n4");
+	ck_assert_str_eq(target("n1"), "mgt3");
+	ck_assert_str_eq(target("n4"), "mgt3");
+	ck_assert_str_eq(target("n5"), "mgt1");
+	ck_assert_str_eq(target("n6"), "mgt1");
+	finish();
+}
+END_TEST
+
 TCase *node_scan_case(void)
 {
 	TCase *t = tcase_create("survey");
@@ -414,5 +463,6 @@ TCase *node_scan_case(void)
 	tcase_add_test(t, balancing_respects_the_limit_of_moves);
 	tcase_add_test(t, a_new_database_restarts_the_scan);
 	tcase_add_test(t, a_node_in_too_many_groups_is_reported_and_stays);
+	tcase_add_test(t, nodes_that_need_confluent_3_are_named_and_kept_from_4);
 	return t;
 }
