@@ -11,6 +11,7 @@ dist_doc_DATA += docs/setup.md docs/switching.md docs/nodes.md docs/users.md doc
 referencedir = $(docdir)/reference
 dist_reference_DATA = docs/reference/etcd.md docs/reference/findings.md docs/reference/protocol.md \
 	docs/reference/keyspace.md docs/reference/states.md docs/reference/compatibility.md docs/reference/figures.md \
+	docs/reference/confluent-upgrade.md \
 	docs/reference/confluent.md docs/reference/README.md docs/reference/platforms.md docs/reference/limits.md \
 	docs/reference/playbook.md \
 	docs/reference/failover.md docs/reference/check.md docs/reference/metrics.md docs/reference/following.md \

@@ -1,4 +1,4 @@
-"""Confluent is upgraded on one member at a time, as following.md says. Real ones go from CONFLUENT to CONFLUENT_NEXT."""
+"""Confluent is upgraded on one member at a time, without systemd. Real ones go from CONFLUENT to CONFLUENT_NEXT."""
 
 import json
 import os
