@@ -33,7 +33,6 @@ def join(site, server, *options):
 
 @pytest.fixture(scope="module", name="site")
 def make_racks(shared_site):
-    # different versions of confluent would be a finding
     confluents = RealConfluents() if CONFLUENT else StandIns(versions=VERSIONS[:1])
     site = shared_site(network=Namespaces(), confluent=confluents)
     site.heads = [site.server(f"mgt{number}") for number in (1, 2, 3)]

@@ -10,7 +10,7 @@ from typing import Callable, NamedTuple
 import pytest
 
 from harness.base.paths import TOP
-from harness.confluent.real import shipped_unit, since, version
+from harness.confluent.real import CONFLUENT, shipped_unit, since, version
 from harness.confluent.sources import (MODULES, assigned, c_matches, c_strings, calls, compared_with, definitions,
                                        first_arguments, items, literal, module, of_kind, package, parsed, program,
                                        strings)
@@ -20,6 +20,7 @@ HARDWARE, RESOURCES = "agent/access/api/hardware.c", "agent/access/api/resources
 GREETING, MIRROR = "agent/helpers/bridge/greeting.c", "agent/helpers/bridge/mirror.c"
 ATTRIBUTES = "agent/logic/expression/attributes.def"
 ACCOUNT_RULES = "agent/logic/model/account_rules"
+BOOT = "agent/monitoring/check/inspect_boot.c"
 CONFIG = "config/configmanager"
 
 
@@ -398,7 +399,25 @@ def their_boot_ports():
     return [ast.unparse(address.elts[1]) for address in addresses if isinstance(address, ast.Tuple)]
 
 
+def their_boot_files():
+    """Those that are no URLs."""
+    offered = [node.value for node in of_kind(module("discovery/protocols/pxe"), ast.Assign)
+               if "bootfile" in map(ast.unparse, node.targets)]
+    return strings(*(value for value in offered if isinstance(value, ast.Constant) and value.value))
+
+
+def found_boot_files():
+    """What the inspection's pattern finds in confluent's module; without confluent, in a line of it."""
+    pattern, = c_matches(BOOT, "#define BOOT_FILE", r"^# define BOOT_FILE (\S+)")
+    text = (MODULES / "discovery/protocols/pxe.py").read_text("utf-8") if CONFLUENT else "b'confluent/x86_64/ipxe.efi'"
+    return [path for path, _ in re.findall(ast.literal_eval(pattern), text)]
+
+
 SERVER = {
+    "boot files": Table(their_boot_files, found_boot_files),
+    "folders for TFTP": Table(
+        lambda: strings(assigned(definitions(program("osdeploy"))["install_tftp_content"], "candidates")),
+        strings_of(BOOT, "folders[] =")),
     "options of service.cfg": Table(
         their_settings, our_settings,
         {"the agent reads the logs however they are rotated": r"\[log\] (when|backup_count|max_bytes|utc)",

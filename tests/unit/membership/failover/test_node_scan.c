@@ -425,7 +425,8 @@ START_TEST(nodes_that_need_confluent_3_are_named_and_kept_from_4)
 	set("nodes/n4", "hardwaremanagement.method", "redfish");
 	set("nodes/n4", "console.method", "megasol");
 	set("nodes/n5", "hardwaremanagement.method", "ipmi");
-	set("status", "mgt1", "no JSON");
+	set("status", "mgt1", "{\"confluent\":\"unreleased\"}");
+	set("status", "mgt2", "no JSON");
 	set("status", "mgt3", "{\"confluent\":\"3.15.6\"}");
 	world_gone("mgt2");
 	run_scan(&options);
