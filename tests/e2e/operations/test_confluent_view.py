@@ -108,6 +108,18 @@ def test_a_recorded_dump(member, dump):
     check_merge(member, f"{RECORDED}/{dump}")
 
 
+@pytest.mark.parametrize("reason", ["by-this-member", "at-the-moment"])
+def test_what_stands_for_the_candidates_is_not_restored(member, tmp_path, reason):
+    folder = tmp_path / "dump"
+    shutil.copytree(f"{RECORDED}/3.15.6-view", folder)
+    content = load(str(folder))
+    content["nodes"]["v1"]["collective.managercandidates"] = {"value": f"v1@~not-served-{reason}"}
+    (folder / "main.json").write_text(json.dumps(content))
+    member.wipe()
+    assert "may lack collective.managercandidates" in collective(member, "restore", str(folder)).err
+    assert "managercandidates" not in member.run("nodeattrib v1")
+
+
 @pytest.mark.parametrize("lost", ["globals.json", "collective.json"])
 def test_an_empty_collective_gets_no_placeholder(member, tmp_path, lost):
     folder = str(tmp_path / "dump")
