@@ -1,6 +1,9 @@
 /*
  * Requests to all members take turns on one connection to each. An assignment may take minutes, and an import makes
  * hundreds at once, so each of them has connections of its own.
+ *
+ * Confluent 4 names devices by-id, with colons in a MAC address, or by an IP address if it knows none. Version 3 only has by-mac,
+ * with dashes. A member that lacks by-id is asked by-mac, and its listing is converted.
  */
 #include "config.h"
 #include "cli/members/all_discovery.h"
@@ -17,6 +20,7 @@
 #include "cli/frame/commands.h"
 #include "cli/members/all_link.h"
 #include "cli/members/all_merge.h"
+#include "cli/members/all_path.h"
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
 #include "wire/envelope.h"
@@ -37,9 +41,10 @@ struct source {
 	struct all_link link;
 	struct all_index *devices; /* in its last complete listing, or NULL */
 	bool offline;
-	bool late;     /* its last answer was */
-	bool lost;     /* it is not asked again */
-	bool reported; /* an error in one of its answers was printed */
+	bool lacks_ids; /* its confluent has no by-id */
+	bool late;	/* its last answer was */
+	bool lost;	/* it is not asked again */
+	bool reported;	/* an error in one of its answers was printed */
 };
 
 struct snapshot {
@@ -59,6 +64,7 @@ struct discovery {
 	size_t n;
 	struct snapshot snapshot;
 	usec_t devices_expire; /* those of the sources */
+	bool ids_probed;
 	bool failed;
 };
 
@@ -115,6 +121,28 @@ static bool source_is_asked(const struct source *s, const char *device)
 	return !s->lost && (!device || all_index_has(s->devices, device));
 }
 
+/* Returns the request as this member's confluent understands it. */
+static json *source_adapt(const struct source *s, const json *request)
+{
+	CLEANUP(all_path_done) struct all_path path = all_path_parse(answer_text(request, "path"));
+	json *adapted = json_clone(request);
+
+	if (s->lacks_ids && path.by_id) {
+		CLEANUP(freep) char *by_mac = all_path_by_mac(&path);
+
+		json_replace_str(adapted, "path", by_mac);
+	}
+	return adapted;
+}
+
+static int source_send(struct source *s, const json *request, struct err *err)
+{
+	CLEANUP(json_freep) json *adapted = source_adapt(s, request);
+	int rc = all_link_connect(&s->link, s->socket, err);
+
+	return rc < 0 ? rc : all_link_send_json(&s->link, adapted, err);
+}
+
 /* Returns the answers by member. Unless device is NULL, members that are known to lack it are left out. */
 static json *sources_ask(struct discovery *d, const json *request, const char *device)
 {
@@ -131,8 +159,7 @@ static json *sources_ask(struct discovery *d, const json *request, const char *d
 			continue;
 		if (s->offline)
 			source_lose(d, s, "it is offline");
-		else if (all_link_connect(&s->link, s->socket, &err) < 0 ||
-			 all_link_send_json(&s->link, request, &err) < 0)
+		else if (source_send(s, request, &err) < 0)
 			source_lose(d, s, err.text);
 	}
 	for (size_t i = 0; i < d->n; i++) {
@@ -154,6 +181,23 @@ static json *sources_ask(struct discovery *d, const json *request, const char *d
 			source_note_wait(d, s, client_now() - began);
 	}
 	return answers;
+}
+
+/* Asks once which members have by-id. One that does not tell, as to a role that may not ask, gets the requests as they are. */
+static void sources_probe_ids(struct discovery *d)
+{
+	CLEANUP(json_freep) json *request = retrieval_new("/discovery/");
+	CLEANUP(json_freep) json *answers = sources_ask(d, request, NULL);
+	const json *answer;
+
+	json_foreach (answer, answers) {
+		struct all_index *selectors = all_index_new(answer);
+
+		source_find(d, json_name(answer))->lacks_ids =
+			all_index_has(selectors, "by-mac/") && !all_index_has(selectors, "by-id/");
+		all_index_free(selectors);
+	}
+	d->ids_probed = true;
 }
 
 /* Merging hides the errors of single members, and nodediscover ignores most others. */
@@ -211,10 +255,10 @@ static void snapshot_load(struct discovery *d)
 	d->snapshot.expires = client_now() + SNAPSHOT_AGE;
 }
 
-/* name: as in a listing, with a slash. Returns NULL if the members have to be asked. */
+/* name: as in a listing. Returns NULL if the members have to be asked. */
 static json *snapshot_read(struct discovery *d, const char *name)
 {
-	CLEANUP(freep) char *mac = xstrndup(name, strlen(name) - 1);
+	CLEANUP(freep) char *id = all_device_id(name);
 	struct snapshot *snapshot = &d->snapshot;
 	const json *record;
 
@@ -223,23 +267,42 @@ static json *snapshot_read(struct discovery *d, const char *name)
 	snapshot->expected--;
 	if (client_now() >= snapshot->expires)
 		snapshot_load(d);
-	for (char *dash = strchr(mac, '-'); dash; dash = strchr(dash, '-'))
-		*dash = ':';
 	record = snapshot->next;
-	if (!record || !text_eq(json_name(record), mac))
-		record = json_get(json_first(snapshot->table), mac);
+	if (!record || !text_eq(json_name(record), id))
+		record = json_get(json_first(snapshot->table), id);
 	if (!json_is_object(record))
 		return NULL;
 	snapshot->next = json_next(record);
 	return all_split(record);
 }
 
-/* Takes the listing, and returns it without the devices that are in this state on any member. */
-static json *devices_without(struct discovery *d, json *listing, const char *state)
+/* Returns the listings by member, which all have the names that the request asks for. */
+static json *devices_ask(struct discovery *d, const json *request, bool by_id)
 {
-	CLEANUP(freep) char *path = xasprintf("/discovery/by-state/%s/by-mac/", state);
+	CLEANUP(json_freep) json *answers = sources_ask(d, request, NULL);
+	json *listings = json_new_object();
+	const json *answer;
+
+	sources_report(d, answers);
+	json_foreach (answer, answers) {
+		const char *member = json_name(answer);
+
+		if (by_id && source_find(d, member)->lacks_ids)
+			json_set(listings, member, all_listing_by_id(answer));
+		else
+			json_set(listings, member, json_clone(answer));
+	}
+	return listings;
+}
+
+/* Takes the listing, and returns it without the devices that are in this state on any member. */
+static json *devices_without(struct discovery *d, json *listing, const char *state, bool by_id)
+{
+	CLEANUP(freep)
+	char *path = xasprintf("/discovery/by-state/%s/%s/", state, by_id ? "by-id" : "by-mac");
 	CLEANUP(json_freep) json *request = retrieval_new(path);
-	CLEANUP(json_freep) json *others = sources_merge(d, request);
+	CLEANUP(json_freep) json *answers = devices_ask(d, request, by_id);
+	CLEANUP(json_freep) json *others = all_merge(answers, false);
 	json *rest = all_subtract(listing, others);
 
 	json_free(listing);
@@ -261,10 +324,9 @@ static void devices_remember(struct discovery *d, const json *answers)
 	d->devices_expire = client_now() + SNAPSHOT_AGE;
 }
 
-/* nodediscover clear lists the devices, and then deletes them one by one. name: with a slash. */
-static json *devices_delete(struct discovery *d, const json *request, const char *name)
+/* nodediscover clear lists the devices, and then deletes them one by one. */
+static json *devices_delete(struct discovery *d, const json *request, const char *device)
 {
-	CLEANUP(freep) char *device = xstrndup(name, strcspn(name, "/"));
 	CLEANUP(json_freep) json *answers = NULL;
 
 	if (client_now() < d->devices_expire)
@@ -276,36 +338,34 @@ static json *devices_delete(struct discovery *d, const json *request, const char
 }
 
 /* A device that one member has assigned stays unidentified on the others. The furthest state counts. */
-static json *devices_list(struct discovery *d, const json *request, const char *path)
+static json *devices_list(struct discovery *d, const json *request, const struct all_path *path)
 {
-	bool unidentified = strstr(path, "/by-state/unidentified/");
-	CLEANUP(json_freep) json *answers = sources_ask(d, request, NULL);
+	bool unidentified = strstr(path->filter, "/by-state/unidentified/");
+	CLEANUP(json_freep) json *answers = devices_ask(d, request, path->by_id);
 	json *listing = all_merge(answers, false);
 
-	sources_report(d, answers);
 	/* A member may have a device that does not match a filter there. */
-	if (text_eq(path, "/discovery/by-mac/") && json_count(listing) >= SNAPSHOT_MIN)
+	if (!path->filtered && json_count(listing) >= SNAPSHOT_MIN)
 		devices_remember(d, answers);
 	if (unidentified)
-		listing = devices_without(d, listing, "identified");
-	if (unidentified || strstr(path, "/by-state/identified/"))
-		listing = devices_without(d, listing, "discovered");
+		listing = devices_without(d, listing, "identified", path->by_id);
+	if (unidentified || strstr(path->filter, "/by-state/identified/"))
+		listing = devices_without(d, listing, "discovered", path->by_id);
 	snapshot_drop(&d->snapshot);
 	if (json_count(listing) >= SNAPSHOT_MIN)
 		d->snapshot.expected = json_count(listing);
 	return listing;
 }
 
-static json *discovery_read(struct discovery *d, const json *request, const char *path)
+static json *discovery_read(struct discovery *d, const json *request, const struct all_path *path)
 {
-	const char *device = text_after(path, "/discovery/by-mac/");
 	json *answer = NULL;
 
 	d->devices_expire = 0;
-	if (text_starts(path, "/discovery/") && text_eq(strstr(path, "/by-mac/"), "/by-mac/"))
+	if (path->filter && !path->device)
 		return devices_list(d, request, path);
-	if (device)
-		answer = snapshot_read(d, device);
+	if (path->device && !path->filtered)
+		answer = snapshot_read(d, path->device);
 	return answer ? answer : sources_merge(d, request);
 }
 
@@ -494,6 +554,7 @@ static json *assign(struct discovery *d, const json *request, const char *node)
 	CLEANUP(json_freep) json *frames = peer_attributes(&agent, node);
 	CLEANUP(json_freep) json *attributes = all_join(frames);
 	CLEANUP(json_freep) json *candidates = candidates_ask(&agent, node, attributes);
+	CLEANUP(json_freep) json *adapted = NULL;
 	struct source *s;
 	json *answer;
 
@@ -506,7 +567,8 @@ static json *assign(struct discovery *d, const json *request, const char *node)
 	if (!s)
 		return assign_refuse(sightings, node);
 	member.socket = s->socket;
-	answer = assign_send(&agent, &member, request, node);
+	adapted = source_adapt(s, request);
+	answer = assign_send(&agent, &member, adapted, node);
 	pthread_mutex_lock(&d->lock);
 	snapshot_drop(&d->snapshot);
 	if (all_error_is(answer, ALL_UNAVAILABLE))
@@ -531,44 +593,33 @@ static json *discovery_assign(struct discovery *d, const json *request, const ch
 
 /* ---- requests ---- */
 
-/* Returns the path with one slash before, between and after its parts. */
-static char *path_normalize(const char *path)
-{
-	char *normal = xasprintf("/%s/", path);
-	size_t len = 1;
-
-	for (const char *c = normal + 1; *c; c++) {
-		if (*c != '/' || normal[len - 1] != '/')
-			normal[len++] = *c;
-	}
-	normal[len] = '\0';
-	return normal;
-}
-
 json *discovery_answer(struct discovery *d, const json *request)
 {
 	static const char *const for_all[] = {
 		"/discovery/rescan/", "/discovery/autosense/", "/networking/macs/rescan/", NULL};
-	CLEANUP(freep) char *path = path_normalize(answer_text(request, "path"));
+	CLEANUP(all_path_done) struct all_path path = all_path_parse(answer_text(request, "path"));
 	const char *operation = answer_text(request, "operation");
 	const char *node = json_text(json_at(request, "parameters/node"));
 	bool sets = text_eq(operation, "update") || text_eq(operation, "create");
 	json *answer = NULL;
 
-	if (!text_starts(path, "/discovery/") && !text_starts(path, "/networking/"))
+	if (!text_starts(path.whole, "/discovery/") && !text_starts(path.whole, "/networking/"))
 		return NULL;
+	pthread_mutex_lock(&d->lock);
+	if (path.by_id && !d->ids_probed)
+		sources_probe_ids(d);
+	pthread_mutex_unlock(&d->lock);
 	if (sets && node)
 		return discovery_assign(d, request, node);
 	pthread_mutex_lock(&d->lock);
 	if (text_eq(operation, "retrieve")) {
-		answer = discovery_read(d, request, path);
+		answer = discovery_read(d, request, &path);
 	} else {
-		const char *device = text_after(path, "/discovery/by-mac/");
-
 		snapshot_drop(&d->snapshot);
-		if (text_eq(operation, "delete") && device)
-			answer = devices_delete(d, request, device);
-		else if (text_eq(operation, "delete") || (sets && text_is_among(path, for_all)))
+		if (text_eq(operation, "delete") && path.device)
+			answer = devices_delete(d, request, path.device);
+		else if (text_eq(operation, "delete") ||
+			 (sets && text_is_among(path.whole, for_all)))
 			answer = sources_merge(d, request);
 	}
 	pthread_mutex_unlock(&d->lock);

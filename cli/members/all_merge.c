@@ -362,6 +362,28 @@ json *all_subtract(const json *listing, const json *other)
 	return rest;
 }
 
+char *all_device_id(const char *name)
+{
+	char *id = xstrdup(name);
+
+	for (char *dash = strchr(id, '-'); dash; dash = strchr(dash, '-'))
+		*dash = ':';
+	return id;
+}
+
+json *all_listing_by_id(const json *listing)
+{
+	json *converted = json_new_array();
+	const json *frame;
+
+	json_foreach (frame, listing) {
+		CLEANUP(freep) char *id = item_name(frame) ? all_device_id(item_name(frame)) : NULL;
+
+		json_add(converted, id ? envelope_new_item(id) : json_clone(frame));
+	}
+	return converted;
+}
+
 json *all_merge(const json *answers, bool tables)
 {
 	CLEANUP(entries_done) struct entries good = {0};

@@ -27,6 +27,10 @@ json *all_new_error(int code, const char *text);
 json *all_merge(const json *answers, bool tables);
 /* Returns the entries of a listing that the other listing lacks. */
 json *all_subtract(const json *listing, const json *other);
+/* Returns the ID of the device with this name in a path or a listing. As in confluent, each dash stands for a colon. */
+char *all_device_id(const char *name);
+/* Returns a listing of by-mac with the names that by-id has. An error stays as it is. */
+json *all_listing_by_id(const json *listing);
 /* The names in a listing, for searching. They are copied. */
 struct all_index *all_index_new(const json *listing);
 void all_index_free(struct all_index *index); /* index may be NULL */

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -19,7 +20,9 @@ from harness.member.agent import COMMAND
 from harness.member.wire import TEXT, Session
 from harness.standins.follower_discovery import devices, mac
 
-LIST = "/discovery/by-mac/"
+LIST, IDS = "/discovery/by-mac/", "/discovery/by-id/"
+# The tools of confluent 3 and 4. The stand-in of mgt2 has version 4, the others have 3.
+each_tool = pytest.mark.parametrize("selector", [LIST, IDS], ids=["by-mac", "by-id"])
 HOLD = "on", "--all", "sh", "-c", 'echo "$CONFLUENT_HOST"; exec cat'
 fresh = itertools.count(1000)
 
@@ -65,14 +68,16 @@ def see(site, *numbers):
         server.control("see", devices(own))
 
 
-def device(number):
-    return LIST + mac(number, "-")
+def device(number, selector=LIST):
+    return selector + mac(number, "-" if selector == LIST else ":")
 
 
 def listed(asked, path=LIST):
     """The numbers of the devices. A real confluent also hears the site's probe."""
     names = [frame["item"]["href"] for frame in asked.ask("retrieve", path)]
-    return [int(name[6:].replace("-", ""), 16) for name in names if name.startswith("02-d1-00")]
+    separator = ":" if "/by-id" in path else "-"
+    ours = [name for name in names if re.match("02.d1.00", name)]
+    return [int(name[6:].replace(separator, ""), 16) for name in ours]
 
 
 def record(session, path):
@@ -80,31 +85,60 @@ def record(session, path):
 
 
 def assigners(site, number):
-    return wait_until(lambda: [agent.title for agent in site.agents
-                               if f"update {device(number)}" in agent.process.text], "the audit line")
+    line = f"update /discovery/by-(mac|id)/{mac(number, '.')}"
+    return wait_until(lambda: [agent.title for agent in site.agents if re.search(line, agent.process.text)],
+                      "the audit line")
 
 
 @pytest.mark.parametrize("size", [2, 40])
+@each_tool
 @pytest.mark.smoke
-def test_each_device_is_there_once(site, size):
+def test_each_device_is_there_once(site, size, selector):
     see(site, range(size, 3 * size), range(2 * size), [])
     with on_all(site) as session:
-        assert listed(session) == listed(session, LIST[:-1]) == list(range(3 * size))
+        assert listed(session, selector) == listed(session, selector[:-1]) == list(range(3 * size))
         for number in range(3 * size):
             owner = site.servers[1 if number < size else 0]
-            assert session.ask("retrieve", device(number)) == owner.ask("retrieve", device(number))
-        assert record(session, device(999))["errorcode"] == 404
+            assert session.ask("retrieve", device(number, selector)) == owner.ask("retrieve", device(number))
+        assert record(session, device(999, selector))["errorcode"] == 404
         assert record(session, "/discovery/alldata").keys() >= devices(range(3 * size)).keys()
 
 
+@each_tool
+@pytest.mark.parametrize("manager", ["mgt1", "mgt2"])
+def test_a_device_that_one_member_has_assigned_is_not_unidentified(site, selector, manager):
+    number, other = next(fresh), next(fresh)
+    see(site, *[[number, other]] * 3)
+    site.run(f"nodedefine d{number} collective.manager={manager}")
+    with on_all(site) as session:
+        assert session.ask("update", device(number, selector), {"node": f"d{number}"}) == [{"assigned": f"d{number}"}]
+        for only, expected in (("state/unidentified", [other]), ("state/identified", []),
+                               ("state/discovered", [number]), (f"node/d{number}", [number])):
+            assert listed(session, selector.replace("/by-", f"/by-{only}/by-")) == expected, only
+    assert assigners(site, number) == [manager]
+
+
 @pytest.mark.stand_in
+def test_a_device_without_a_mac_address_has_an_id(stand_ins):
+    see(stand_ins, range(20), [], [])
+    stand_ins.servers[1].control("see", {"192.0.2.7": ""})
+    with on_all(stand_ins) as session:
+        assert len(session.ask("retrieve", LIST)) == 20
+        assert session.ask("retrieve", IDS) == items(*map(mac, range(20)), "192.0.2.7")
+        assert record(session, IDS + "192.0.2.7")["ipaddrs"] == ["192.0.2.7"]
+        assert session.ask("delete", IDS + "192.0.2.7") == [{"deleted": "192.0.2.7"}]
+
+
+@pytest.mark.stand_in
+@each_tool
 @pytest.mark.parametrize("has_table", [True, False])
-def test_a_long_list_needs_few_requests_if_members_have_tables(stand_ins, has_table):
+def test_a_long_list_needs_few_requests_if_members_have_tables(stand_ins, has_table, selector):
     see(stand_ins, range(50), range(50), range(100))
     if not has_table:
         stand_ins.servers[2].control("set_answer", "discovery/alldata", [{"errorcode": 404, "error": "not found"}])
     with on_all(stand_ins) as session:
-        assert [record(session, device(n))["macs"] for n in listed(session)] == [[mac(n)] for n in range(100)]
+        found = [record(session, device(n, selector))["macs"] for n in listed(session, selector)]
+    assert found == [[mac(n)] for n in range(100)]
     assert (stand_ins.servers[1].control("count_discovery_requests") < 10) == has_table
 
 
@@ -122,11 +156,12 @@ def test_clear_and_rescan_go_to_all(site):
 
 
 @pytest.mark.stand_in
-def test_a_long_clear_spares_members_that_lack_a_device(stand_ins):
+@each_tool
+def test_a_long_clear_spares_members_that_lack_a_device(stand_ins, selector):
     see(stand_ins, range(20), [1, 2], [])
     with on_all(stand_ins) as session:
-        for number in listed(session):
-            path = LIST + mac(number) if number == 2 else device(number)
+        for number in listed(session, selector):
+            path = selector + mac(number, ":" if selector == LIST else "-") if number == 2 else device(number, selector)
             assert session.ask("delete", path) == [{"deleted": mac(number)}]
         assert listed(session) == []
     assert stand_ins.servers[2].control("count_discovery_requests") < 2 + 20, "two listings, and each device"
@@ -298,6 +333,7 @@ def test_the_unmodified_tool(site, tmp_path):
     assert nodediscover(site, "assign", "-n", "n3", "-e", mac(first)) == "Assigned: n3\n"
     assert nodediscover(site, "reassign", "-n", "n3") == "Assigned: n3\n"
     assert assigners(site, first) == ["mgt3"]
+    assert [nodediscover(site, "list", "-d", state).count(mac(first)) for state in ("unknown", "discovered")] == [0, 1]
     site.run("nodegroupdefine rack collective.managercandidates=mgt2")
     (tmp_path / "nodes.csv").write_text("node,groups,mac\n" + "".join(f"d{n},rack,{mac(n)}\n" for n in rest))
     assert nodediscover(site, "assign", "-i", str(tmp_path / "nodes.csv")).count("Discovered") == len(rest)

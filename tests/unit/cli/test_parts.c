@@ -17,6 +17,7 @@
 #include "cli/frame/commands.h"
 #include "cli/frame/value.h"
 #include "cli/members/all_merge.h"
+#include "cli/members/all_path.h"
 #include "cli/nodes/assign.h"
 #include "cli/nodes/selection.h"
 #include "consolelog/log_lines.h"
@@ -504,6 +505,36 @@ START_TEST(answers_of_members_are_merged)
 }
 END_TEST
 
+static const struct {
+	const char *path, *by_mac, *device;
+	bool by_id, filtered;
+} device_paths[] = {
+	{"/discovery/by-id/", "/discovery/by-mac/", NULL, true},
+	{"discovery//by-mac", "/discovery/by-mac/"},
+	{"/discovery/by-id/10.0.0.1", "/discovery/by-mac/10.0.0.1", "10.0.0.1", true},
+	{"/discovery/by-type/t/by-id/02:03/", "/discovery/by-type/t/by-mac/02:03", "02:03", true,
+		true},
+	{"/discovery/by-node/by-id/by-mac/", "/discovery/by-node/by-id/by-mac/", NULL, false, true},
+	{"/discovery/by-node/by-id"},
+	{"/discovery/by-id/02:03/more"},
+	{"/discovery/by-identity/"},
+	{"/discovery/"},
+	{"/networking/macs/by-mac/02:03"},
+	{""},
+};
+
+START_TEST(a_path_names_devices_by_id_or_by_mac)
+{
+	CLEANUP(all_path_done) struct all_path path = all_path_parse(device_paths[_i].path);
+	CLEANUP(freep) char *by_mac = path.filter ? all_path_by_mac(&path) : NULL;
+
+	ck_assert_pstr_eq(by_mac, device_paths[_i].by_mac);
+	ck_assert_pstr_eq(path.device, device_paths[_i].device);
+	ck_assert_int_eq(path.by_id, device_paths[_i].by_id);
+	ck_assert_int_eq(path.filtered, device_paths[_i].filtered);
+}
+END_TEST
+
 #define TEN_TIMES(text) text text text text text text text text text text
 
 static const struct {
@@ -624,6 +655,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		assign, a_file_of_assignments_is_read_as_a_shell_would, 0, ARRAY_SIZE(files));
 	tcase_add_loop_test(texts, answers_of_members_are_merged, 0, ARRAY_SIZE(merges));
+	tcase_add_loop_test(
+		texts, a_path_names_devices_by_id_or_by_mac, 0, ARRAY_SIZE(device_paths));
 	tcase_add_loop_test(
 		texts, a_restore_does_not_choose_between_two_files, 0, ARRAY_SIZE(two_files));
 	tcase_add_loop_test(texts, yaml_that_cannot_be_read_is_refused, 0, ARRAY_SIZE(bad_yaml));

@@ -44,7 +44,7 @@ class Program:
         self.database = Database(key for frame in self.answers["attributes"] for key in frame)
         self.link = Link(self.database, self.recording, folder, leader_port)
         self.power = {}
-        self.discovery = Discovery(self.database)
+        self.discovery = Discovery(self.database, version)
         self.no_bmcs = os.path.join(folder, "no-bmcs")  # while this file exists, no BMC answers
         self.logs = Logs(folder, lambda: set() if os.path.exists(self.no_bmcs) else set(self.database.consoles))
 
@@ -92,7 +92,7 @@ class Program:
             return []
         if parts == ["uuid"]:
             return [{"uuid": {"value": self.link.uuid}}]
-        if parts[0] in ("discovery", "networking") and parts[1:]:
+        if parts[0] == "discovery" or parts[0] == "networking" and parts[1:]:
             time.sleep(self.discovery.delay)
             with self.link.lock:
                 return self.discovery.answer(operation, parts, parameters)
@@ -264,7 +264,7 @@ class Control:
                 "consoles": sorted(database.consoles), "power": self.program.power}
 
     def see(self, devices):
-        """From now on it has discovered just these: {MAC: UUID}."""
+        """From now on it has discovered just these: {ID: UUID}. An ID is a MAC or IP address."""
         with self.link.lock:
             self.program.discovery.see(devices)
 
