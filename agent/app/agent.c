@@ -174,6 +174,7 @@ static const struct service {
 	{SERVICE_CHECK, .by_agent = agent_serve_check},
 	{SERVICE_NAMES, .by_agent = agent_serve_check},
 	{SERVICE_HARDWARE, .by_wing = wing_serve_hardware},
+	{SERVICE_VIDEO, .by_wing = wing_serve_video},
 	{SERVICE_BARRIER, .by_wing = wing_serve_barrier},
 	{SERVICE_PACE, .by_wing = wing_serve_pace},
 	{SERVICE_CONSOLE_LOG, .by_wing = wing_serve_console_log},

@@ -19,4 +19,5 @@ agent_libagent_a_SOURCES += \
 	%D%/stream.c \
 	%D%/trail.c \
 	%D%/users.c \
+	%D%/video.c %D%/video.h \
 	%D%/write.c

@@ -27,6 +27,7 @@
 #include "api/file.h"
 #include "api/outlets.h"
 #include "api/resource_request.h"
+#include "api/video.h"
 #include "base/buf.h"
 #include "base/macros.h"
 #include "base/mem.h"
@@ -280,14 +281,33 @@ static bool hardware_is_missing(const struct resource_request *request, struct e
 	else if (!request->hardware->follows && hardware_boots_to_deploy(request))
 		err_set(ret, 0,
 			"OS deployment " NOT_FOLLOWING ", or disarm the node with nodedeploy -c");
-	else if (hardware_path_is(request, "console", "ikvm") &&
-		 text_eq(json_text(json_get(request->parameters, "method")), "unix"))
-		err_set(ret, 0,
-			"a video console can't be opened through a local socket, because only "
-			"confluent could reach that socket: use the web interface");
 	else
 		return false;
 	return true;
+}
+
+/* Fails nodeconsole's first request if its client could not get the video of one of the nodes (api/video.h). */
+static int hardware_check_video(const struct resource_request *request, const struct db *db,
+	const struct bitset *nodes, struct err *err)
+{
+	const struct api_server *server = api_request_server(request->req);
+	const struct api_peer *peer = api_request_peer(request->req);
+	uint32_t node;
+
+	if (!request->by_node || !hardware_path_is(request, "console", "ikvm_methods"))
+		return 0;
+	if (*peer->origin)
+		return err_set(err, -ENOSYS, API_VIDEO_ELSEWHERE);
+	bitset_foreach (node, nodes) {
+		int rc = api_video_authorize(server, peer, "update", db_node_name(db, node), err);
+
+		if (rc == 0)
+			rc = api_video_authorize(
+				server, peer, "create", db_node_name(db, node), err);
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
 }
 
 static void hardware_emit_refusal(
@@ -710,6 +730,7 @@ static void hardware_hand_over(struct resource_request *request, const struct db
 	struct api_hardware_request ret = {
 		.operation = request->operation,
 		.by_node = request->by_node && !local,
+		.video = hardware_path_is(request, "console", "ikvm"),
 		.possible_here = hardware_is_possible_here(request),
 		.own_items = hardware_is_shell(request) && hardware_is_by_role(request),
 	};
@@ -796,6 +817,8 @@ void resource_hardware(struct resource_request *request)
 	const bool follows = request->hardware && request->hardware->follows;
 	const bool deploys = path && path->deploys;
 	const struct db *db;
+	struct err err = {""};
+	int rc;
 
 	if (hardware_is_forbidden(request, path)) {
 		resource_fail(request, -EACCES, "Forbidden");
@@ -808,7 +831,10 @@ void resource_hardware(struct resource_request *request)
 	db = resource_db(request);
 	if (!db || !resource_nodes(request, db, &nodes))
 		return;
-	if (hardware_is_missing(request, &request->refusal))
+	rc = hardware_check_video(request, db, &nodes, &err);
+	if (rc < 0)
+		resource_fail(request, rc, err.text);
+	else if (hardware_is_missing(request, &request->refusal))
 		hardware_refuse(request, db, &nodes);
 	else if (deploys && !follows)
 		/* for the whole request, since nodeapply shows no errors of single nodes */

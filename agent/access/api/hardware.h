@@ -34,6 +34,7 @@ struct api_hardware_request {
 	const char *operation;
 	bool by_node;	/* frames name their node: {"databynode":{…}} */
 	bool own_items; /* of a listing, the client gets only the items USER:ID of its user, as ID */
+	bool video;	/* the answer may name a socket of confluent (hardware/video.h) */
 	bool possible_here; /* `collective on --here` can make such a request */
 	/* With api_peer.here: the names of the nodes and devices that this member's program has to drive itself. Else NULL. */
 	json *borrowed;

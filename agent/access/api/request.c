@@ -9,6 +9,7 @@
 
 #include <assert.h>
 
+#include "api/video.h"
 #include "base/mem.h"
 
 void request_new(struct api_conn *conn, const struct envelope *e, json *message)
@@ -80,6 +81,7 @@ void api_request_error(struct api_request *req, int code, const char *text)
 		json_set_str(value, "error", text);
 		api_request_reply(req, value);
 	} else {
+		api_video_announce_error(req, code, text);
 		api_request_reply(req, envelope_new_error(code, text));
 	}
 	api_request_done(req);
@@ -107,6 +109,11 @@ void api_request_done(struct api_request *req)
 	json_free(req->stale);
 	json_wipe(req->message);
 	free(req);
+}
+
+struct api_server *api_request_server(const struct api_request *req)
+{
+	return req->server;
 }
 
 const json *api_request_message(const struct api_request *req)

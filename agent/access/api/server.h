@@ -160,6 +160,7 @@ void api_request_watch(struct api_request *req, const struct api_request_hooks *
 
 /* The whole message, as long as the request is open. */
 const json *api_request_message(const struct api_request *req);
+struct api_server *api_request_server(const struct api_request *req);
 /* Sends a frame of the answer as it is. */
 void api_request_forward(struct api_request *req, const struct frame *frame);
 /* Ends the request and the connection. */

@@ -22,4 +22,6 @@ agent_libagent_a_SOURCES += \
 	%D%/supply.h \
 	%D%/tunnel.c %D%/tunnel.h \
 	%D%/unit_user.c %D%/unit_user.h \
-	%D%/user_connect.c %D%/user_connect.h
+	%D%/user_connect.c %D%/user_connect.h \
+	%D%/video.c %D%/video.h \
+	%D%/video_pipe.c %D%/video_pipe.h

@@ -17,6 +17,7 @@
 #include "hardware/relay.h"
 #include "hardware/serve.h"
 #include "hardware/setup.h"
+#include "hardware/video.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -32,6 +33,7 @@ struct hardware {
 	struct hardware_config config;
 	struct program *program;
 	struct serve serve;
+	struct videos *videos;
 	struct relay *relay;
 	struct supply supply;
 	struct outage_watch *outage;
@@ -462,6 +464,14 @@ struct hardware *hardware_new(const struct hardware_config *config)
 	hardware->program = program_new(config->rt->loop, config->rt->conf->hardware.socket);
 	serve_init(&hardware->serve, config->rt->loop, hardware->program,
 		config->rt->conf->paths.state_dir);
+	hardware->videos = videos_new(&(struct videos_config){
+		.loop = config->rt->loop,
+		.name = config->rt->identity->name,
+		.channel = config->channel,
+		.api_socket = config->rt->conf->paths.socket,
+		.program_socket = config->rt->conf->hardware.socket,
+	});
+	relay.videos = hardware->videos;
 	hardware_backend_env(hardware, &relay.backend);
 	hardware->relay = relay_new(&relay);
 	hardware_watch_outcomes(hardware);
@@ -476,6 +486,7 @@ void hardware_free(struct hardware *hardware)
 	if (!hardware)
 		return;
 	relay_free(hardware->relay);
+	videos_free(hardware->videos);
 	serve_done(&hardware->serve);
 	hardware->supply.free(hardware->supply.self);
 	outcome_watch_free(hardware->outcomes);
@@ -511,4 +522,10 @@ int hardware_open(struct hardware *hardware, struct link_stream *stream, const c
 	const json *subject, struct err *err)
 {
 	return serve_open(&hardware->serve, stream, member, subject, err);
+}
+
+int hardware_open_video(struct hardware *hardware, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err)
+{
+	return videos_accept(hardware->videos, stream, member, subject, err);
 }

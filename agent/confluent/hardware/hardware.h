@@ -77,5 +77,8 @@ const char *hardware_version(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */
 int hardware_open(struct hardware *hardware, struct link_stream *stream, const char *member,
 	const json *subject, struct err *err) MUST_CHECK;
+/* The same for a viewer of a video console (hardware/video.h). */
+int hardware_open_video(struct hardware *hardware, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err) MUST_CHECK;
 
 #endif

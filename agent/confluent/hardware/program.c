@@ -16,6 +16,7 @@
 #include <libgen.h>
 #include <string.h>
 
+#include "api/video.h"
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/list.h"
@@ -23,6 +24,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "hardware/program_session.h"
+#include "hardware/setup.h"
 #include "hardware/user_connect.h"
 #include "io/descriptors.h"
 #include "io/loop.h"
@@ -31,6 +33,8 @@
 #include "io/worker_pool.h"
 #include "wire/envelope.h"
 #include "wire/json.h"
+
+#define VINZ "/opt/confluent/bin/vinz"
 
 #define PROBE_PERIOD (5 * USEC_PER_SEC)
 
@@ -819,6 +823,17 @@ void program_conn_free(struct program_conn *c)
 
 /* ---- requests ---- */
 
+/* Vinz is a package of its own. Confluent offers video without it, and fails when nodeconsole no longer reports errors. */
+static int program_check_video(const char *path, struct err *err)
+{
+	CLEANUP(freep) char *noderange = api_video_noderange(path);
+
+	if (noderange && setup_confluent_installed() && !file_exists(VINZ))
+		return err_set(
+			err, -ENOENT, "video needs " VINZ ": install confluent's package vinz");
+	return 0;
+}
+
 /* Decides whether the client may send this frame. Frames that are no request are part of a console:
  * whoever may open one may type. */
 static int program_conn_check(
@@ -840,6 +855,8 @@ static int program_conn_check(
 		program_session_free(TAKE(c->session));
 	if (text_eq(e.operation, "start"))
 		rc = program_conn_start_session(c, &e, err);
+	else
+		rc = program_check_video(e.path, err);
 	if (rc < 0)
 		return rc;
 	free(c->path);

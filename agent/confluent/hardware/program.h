@@ -114,7 +114,7 @@ struct program_conn *program_conn_new_own(
 void program_shut_down(struct program *program, struct program_conn **conn);
 void program_conn_free(struct program_conn *conn); /* NULL is fine */
 /* -EACCES: the client may not ask for this; nothing was sent. -ENOBUFS: too much is queued. -EPIPE: the connection has
- * ended. -EREMOTE, -EAGAIN: the console can't be started here now. */
+ * ended. -EREMOTE, -EAGAIN: the console can't be started here now. -ENOENT: this server can't give video. */
 int program_conn_send(struct program_conn *conn, enum frame_type type, const void *body, size_t len,
 	struct err *err) MUST_CHECK;
 /* Passes an open file. announcement: {"filename":…,"mode":…}; later requests on this connection name the file so. fd

@@ -26,9 +26,11 @@
 #include "base/text.h"
 #include "hardware/lines.h"
 #include "hardware/session.h"
+#include "hardware/video.h"
 #include "io/loop.h"
 #include "wire/envelope.h"
 
+#define BAD_REQUEST  400
 #define SERVER_ERROR 500
 #define UNAVAILABLE  503
 /* Longer frames are sent on without parsing, which would take too long. They are neither an end nor the same from each
@@ -329,6 +331,21 @@ static void relay_reply_own_item(struct relay_request *r, const char *href)
 		api_request_reply(r->req, envelope_new_item(rest + 1));
 }
 
+/* Confluent does not say which node a socket is for, but the role of each viewer is checked for that node. */
+static void relay_part_offer_video(const struct relay_part *part, const char *session)
+{
+	struct relay_request *r = part->request;
+	json *answer;
+
+	if (part->spec->n == 1)
+		answer = videos_offer(r->relay->config.videos, r->req, part->spec->nodes[0],
+			part->line->member, session);
+	else
+		answer = envelope_new_error(BAD_REQUEST,
+			"Bad Request - ask for the video socket of one node at a time");
+	api_request_reply(r->req, answer);
+}
+
 /* False: the frame is not for the client. */
 static bool relay_part_parse(struct relay_part *part, const struct frame *frame, bool *ret_done)
 {
@@ -344,6 +361,10 @@ static bool relay_part_parse(struct relay_part *part, const struct frame *frame,
 		return false;
 	if (part->request->spec.own_items && json_text(json_at(message, "item/href"))) {
 		relay_reply_own_item(part->request, json_text(json_at(message, "item/href")));
+		return false;
+	}
+	if (part->request->spec.video && video_session(message)) {
+		relay_part_offer_video(part, video_session(message));
 		return false;
 	}
 	nodes = json_get(message, "databynode");

@@ -20,9 +20,11 @@
 #include "hardware/backend.h"
 
 struct relay;
+struct videos;
 
 struct relay_config {
 	struct backend_env backend;
+	struct videos *videos;
 	bool follows; /* see struct api_hardware */
 	/* How long a console is waited for while its node may be getting another manager. */
 	usec_t patience;

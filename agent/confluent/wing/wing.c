@@ -240,6 +240,11 @@ int wing_serve_hardware(struct wing *wing, const struct service_request *r, stru
 	return hardware_open(wing->hardware, r->stream, r->member, r->subject, err);
 }
 
+int wing_serve_video(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	return hardware_open_video(wing->hardware, r->stream, r->member, r->subject, err);
+}
+
 int wing_serve_barrier(struct wing *wing, const struct service_request *r, struct err *err)
 {
 	const bool poll = json_get(r->subject, "poll") && wing->polls;

@@ -60,6 +60,7 @@ bool wing_confluents_caught_up(struct wing *wing, int64_t revision);
 
 /* The wing's services of the channel; as channel_ops.open. */
 int wing_serve_hardware(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_video(struct wing *wing, const struct service_request *r, struct err *err);
 int wing_serve_barrier(struct wing *wing, const struct service_request *r, struct err *err);
 int wing_serve_pace(struct wing *wing, const struct service_request *r, struct err *err);
 int wing_serve_console_log(struct wing *wing, const struct service_request *r, struct err *err);

@@ -22,6 +22,7 @@ from .follower_database import CANDIDATES, MANAGER, Database, recorded, replaced
 from .follower_discovery import Discovery
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
 from .follower_logs import Logs
+from .follower_video import Video
 from .standin import FIRMWARE, MEDIA, SUPPORT
 
 SECRET = ("secret.", "crypted.", "custom.nodesecret.")
@@ -38,13 +39,14 @@ def crypt(key, setting):
 class Program:
     """What it answers at its socket and at its port."""
 
-    def __init__(self, folder, leader_port, version):
+    def __init__(self, path, folder, leader_port, version):
         self.version, self.recording = version, recorded(version)
         self.answers = self.recording["socket"]
         self.database = Database(key for frame in self.answers["attributes"] for key in frame)
         self.link = Link(self.database, self.recording, folder, leader_port)
         self.power = {}
         self.discovery = Discovery(self.database, version)
+        self.video = Video(self.database, os.path.dirname(path))
         self.no_bmcs = os.path.join(folder, "no-bmcs")  # while this file exists, no BMC answers
         self.logs = Logs(folder, lambda: set() if os.path.exists(self.no_bmcs) else set(self.database.consoles))
 
@@ -115,7 +117,11 @@ class Program:
             names = self.database.expand(parts[1]) if parts[0] in ("nodes", "noderange") and parts[1:] else []
             if operation == "retrieve" and "/".join(parts[2:]) in (FIRMWARE, MEDIA, SUPPORT):
                 return []
-            if not names or set(names) - self.database.nodes.keys() or parts[2:] != ["power", "state"]:
+            if not names or set(names) - self.database.nodes.keys():
+                return self.answers["mark alone"]
+            if parts[2:] in (["console", "ikvm"], ["console", "ikvm_methods"]):
+                return self.video.answer(operation, parts, parameters)
+            if parts[2:] != ["power", "state"]:
                 return self.answers["mark alone"]
         states = {}
         for name in names:
@@ -404,7 +410,7 @@ def listen(address, serve):
 
 def main():
     path, folder, port, leader_port, version = sys.argv[1:]
-    program = Program(folder, int(leader_port), version)
+    program = Program(path, folder, int(leader_port), version)
     listen(("127.0.0.1", int(port)), program.serve_port)
     listen(path, program.serve_socket)
     listen(path + ".control", Control(program).serve)

@@ -318,9 +318,6 @@ START_TEST(a_member_that_feeds_says_what_it_can_not_do)
 		{ASK("update", "/noderange/n1-n2/deployment/remote_config/run",
 			 "{\"category\":\"post.d\"}"),
 			{REFUSED("501", "OS deployment" NOT_FOLLOWING)}},
-		{ASK("update", "/nodes/n1/console/ikvm", "{\"method\":\"unix\"}"),
-			{"{\"errorcode\":501,\"error\":\"a video console can't be opened through a "
-			 "local"}},
 		{GET("/deployment/profiles/"), {REFUSED("501", "OS deployment" NOT_FOLLOWING)}},
 		{ASK("update", "/discovery/by-mac/52-54-00-00-00-01", "{\"node\":\"n9\"}"),
 			{REFUSED("501", "assigning discovered devices" NOT_FOLLOWING)}},
