@@ -20,8 +20,9 @@
 #include "cli/frame/output.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/rows.h"
-#include "expression/attribute.h"
+#include "expression/catalog_source.h"
 #include "expression/expression.h"
+#include "expression/former_name.h"
 #include "model/account_rules.h"
 #include "model/db.h"
 #include "noderange/noderange.h"
@@ -53,14 +54,10 @@ struct dump_state {
  * Each version of confluent knows other attributes, so their names are read from the one that is installed.
  */
 
-#define DUMP_EXPORT_ATTRIBUTES "/opt/confluent/lib/python/confluent/config/attributes.py"
-
-#define TABLE_MAX ((size_t)1 << 20)
-
 struct dump_export {
-	struct buf table; /* Python; empty: confluent is not installed */
-	json *notes;	  /* by their text, the list of the names that each is about */
-	json *roles;	  /* not owned; NULL: roles that become Stub get a note instead */
+	struct catalog *catalog; /* NULL: confluent is not installed */
+	json *notes;		 /* by their text, the list of the names that each is about */
+	json *roles;		 /* not owned; NULL: roles that become Stub get a note instead */
 	int64_t last_index;
 };
 
@@ -73,23 +70,19 @@ static bool is_one_of(const char *text, const char *const *list)
 
 #define ONE_OF(text, ...) is_one_of(text, (const char *const[]){__VA_ARGS__, NULL})
 
-/* A row of the table begins with the quoted name. Those of former attributes are comments. */
-static bool export_has_row(const struct dump_export *e, const char *name)
+/* If confluent's table can't be read, the attributes of version 3.15 are exported. */
+static struct dump_export *dump_export_new(void)
 {
-	CLEANUP(freep) char *single = xasprintf("\n    '%s':", name);
-	CLEANUP(freep) char *twice = xasprintf("\n    \"%s\":", name);
-
-	return strstr(buf_cstr(&e->table), single) || strstr(buf_cstr(&e->table), twice);
-}
-
-/* path: confluent's table of attributes. If it can't be read, the attributes of version 3.15 are exported. */
-static struct dump_export *dump_export_new(const char *path)
-{
+	CLEANUP(buf_done) struct buf source = BUF_INIT(CATALOG_SOURCE_MAX);
+	CLEANUP(freep) char *table = NULL;
 	struct dump_export *e = xcalloc(1, sizeof(*e));
 
-	*e = (struct dump_export){.table = BUF_INIT(TABLE_MAX), .notes = json_new_object()};
-	if (file_read(path, &e->table, NULL) < 0 || !export_has_row(e, "collective.manager"))
-		buf_cut(&e->table, 0);
+	e->notes = json_new_object();
+	if (file_read(CATALOG_SOURCE, &source, NULL) == 0 &&
+		catalog_source_parse(buf_cstr(&source), &table, NULL) == 0) {
+		e->catalog = catalog_new();
+		catalog_add(e->catalog, table, strlen(table));
+	}
 	return e;
 }
 
@@ -98,7 +91,7 @@ static void dump_export_free(struct dump_export *e)
 {
 	if (!e)
 		return;
-	buf_done(&e->table);
+	catalog_release(e->catalog);
 	json_free(e->notes);
 	free(e);
 }
@@ -116,27 +109,42 @@ static void export_note(struct dump_export *e, const char *name, char *text)
 
 static bool export_knows(const struct dump_export *e, const char *name)
 {
-	const struct attribute *attribute = attribute_find(name);
+	char former[ATTRIBUTE_NAME_MAX + 1];
 
 	if (text_starts(name, "custom.") || text_eq(name, "noderange"))
 		return true;
-	if (!attribute)
+	if (e->catalog)
+		return catalog_is_listed(e->catalog, name);
+	/* The attributes that have former names came after 3.15, too. */
+	if (!attribute_is_built_in(name) || former_name_of(NULL, name, former))
 		return false;
-	if (e->table.len)
-		return export_has_row(e, attribute->name);
-	return !ONE_OF(attribute->name, "collective.preferredmanager",
+	return !ONE_OF(attribute_find(name)->name, "collective.preferredmanager",
 		"deployment.state_last_updated", "deployment.storage", "net.extra_settings",
 		"pubkeys.tls_lifetime");
 }
 
+/* Returns a copy of the item. Only built-in attributes are stored as booleans, and confluent refuses a string for one. */
+static json *export_value(const struct dump_export *e, const char *name, const json *item)
+{
+	const struct attribute *row = catalog_find(e->catalog, name);
+	const char *text = json_text(json_get(item, "value"));
+	json *boolean;
+
+	if (!text || !row || row->kind != ATTRIBUTE_BOOLEAN)
+		return json_clone(item);
+	boolean = json_new_object();
+	json_set_bool(boolean, "value", attribute_truth(text));
+	return boolean;
+}
+
 /* Why confluentdbutil refuses the value; NULL: it takes it. */
-static const char *export_refusal(const struct dump_export *e, const json *item)
+static const char *export_refusal(const struct dump_export *e, const char *name, const json *item)
 {
 	const char *expression = json_text(json_get(item, "expression"));
 
-	if (!export_knows(e, json_name(item)))
-		return e->table.len ? "this server's confluent has no such attribute"
-				    : "confluent 3.15 has no such attribute";
+	if (!export_knows(e, name))
+		return e->catalog ? "this server's confluent has no such attribute"
+				  : "confluent 3.15 has no such attribute";
 	if (expression &&
 		expression_classify(expression, strlen(expression), NULL) == EXPRESSION_INVALID)
 		return "its expression is invalid";
@@ -174,15 +182,18 @@ static json *export_object(
 	if (text_eq(kind, "group") && !json_get(entry, "noderange"))
 		json_set(exported, "nodes", json_new_array());
 	json_foreach (it, entry) {
-		const char *why = json_is_array(it) ? NULL : export_refusal(e, it);
+		const char *attribute = former_name_resolve(e->catalog, json_name(it));
+		const char *why = json_is_array(it) ? NULL : export_refusal(e, attribute, it);
 
+		if (attribute != json_name(it) && json_get(entry, attribute))
+			continue;
 		if (why)
 			export_note(e, name,
-				xasprintf("%s is left out, because %s: %s", json_name(it), why,
-					kind));
+				xasprintf("%s is left out, because %s: %s", attribute, why, kind));
 		else
-			json_set(exported, json_name(it),
-				json_is_array(it) ? export_groups(e, name, it) : json_clone(it));
+			json_set(exported, attribute,
+				json_is_array(it) ? export_groups(e, name, it)
+						  : export_value(e, attribute, it));
 	}
 	return exported;
 }
@@ -543,7 +554,7 @@ int dump_to(struct call *call, const char *folder, json *request)
 	if (call_option(call, "redact"))
 		dump_files_set_redacted(d.files);
 	if (call_option(call, "for-confluent"))
-		d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
+		d.export = dump_export_new();
 	if (dump_write(call, &d, folder, request) != CLI_OK)
 		return CLI_FAILED;
 	return dump_print(call, &d, folder);
@@ -592,7 +603,7 @@ int dump_for_standalone(
 	json *request = command_request("dump");
 	int rc;
 
-	d.export = dump_export_new(DUMP_EXPORT_ATTRIBUTES);
+	d.export = dump_export_new();
 	d.users = json_new_object();
 	d.usergroups = json_new_object();
 	d.export->roles = standalone->roles = json_new_object();

@@ -142,6 +142,13 @@ static bool repair_fits(const struct repair *r, const char *name, const json *it
 	return !json_get(item, "cryptvalue") || row->kind == ATTRIBUTE_SECRET;
 }
 
+/* True if a repaired name needs no prefix. That of a secret must not get one: nodes can read custom.nodesecret.*. */
+static bool repair_is_recognized(const char *stem)
+{
+	return attribute_is_built_in(stem) || text_starts(stem, "secret.") ||
+	       text_starts(stem, "crypted.");
+}
+
 /* Returns the name under which the item is stored in entry. The caller frees it. */
 static char *repair_attribute_name(const struct repair *r, const json *item, const json *entry)
 {
@@ -155,11 +162,11 @@ static char *repair_attribute_name(const struct repair *r, const json *item, con
 		json_get(item, "cryptvalue") || text_eq(json_text(item), REDACTED))
 		prefix = "custom.nodesecret.";
 	if (text_starts(stem, prefix) ||
-		(repair_fits(r, stem, item) && !json_get(r->object, stem) &&
-			!json_get(entry, stem)))
+		(repair_is_recognized(stem) && repair_fits(r, stem, item) &&
+			!json_get(r->object, stem) && !json_get(entry, stem)))
 		prefix = "";
 	name = repair_unused(prefix, stem, r->object, entry);
-	repair_note(r, old, "is not a known %s attribute, and is stored as %s",
+	repair_note(r, old, "is not a valid %s attribute, and is stored as %s",
 		r->node ? "node" : "group", name);
 	return name;
 }

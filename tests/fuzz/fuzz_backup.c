@@ -34,7 +34,7 @@ static struct db *small_db(void)
 	put(db, "groups/leaving/noderange", DB_LEAVING_DELETED);
 	put(db, "nodes/n1/groups", "rack1");
 	put(db, "nodes/n1/id.index", "1");
-	put(db, "nodes/n1/no.such", "x");
+	put(db, "nodes/n1/no+such", "x");
 	put(db, "nodes/n2/groups", "");
 	put(db, "nodes/n2/id.index", "2");
 	db_set_revision(db, 3);

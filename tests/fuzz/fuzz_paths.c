@@ -52,7 +52,7 @@ static void fill(void)
 		{"nodes/n1/id.index", "1"},
 		{"nodes/n1/info.note", "N-{node}"},
 		{"nodes/n2/groups", "rack1"},
-		{"nodes/n2/groups.bad", "odd"},
+		{"nodes/n2/groups+bad", "odd"},
 		{"nodes/orphan/info.note", "no node"},
 	};
 

@@ -12,7 +12,7 @@
 #include "tests/sim/sync_world.h"
 
 const char *const sync_names[NAMES] = {"nodes/n1/groups", "nodes/n1/location.rack",
-	"nodes/n2/groups", "nodes/n2/location.rack", "nodes/n2/no.such.thing", "nodes//odd",
+	"nodes/n2/groups", "nodes/n2/location.rack", "nodes/n2/no+such.thing", "nodes//odd",
 	"groups/g/noderange", "groups/g/location.room", "members/a", "active/a", "leader",
 	"elsewhere", PULSE};
 

@@ -1,6 +1,6 @@
 /*
  * The attributes of a node or group, one frame each, sorted by name (strcmp()). `current` lists the attributes that
- * are set; `all` also those of the catalogue (expression/attributes.def) that are not. The database stores neither
+ * are set; `all` also those of the catalogue (expression/catalog.h) that are not. The database stores neither
  * the latter nor the lists `groups` and `nodes`, so both are merged into the stored values as they are passed.
  */
 #include "config.h"
@@ -15,8 +15,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text.h"
-#include "expression/attribute.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 
 /* Bytes of one node or group that are sent at once. All of a very large one would overflow the connection's queue. */
 #define PART_MAX ((size_t)1 << 20)
@@ -75,7 +74,7 @@ static void attributes_set_text(json *object, const struct attribute *row, const
 	if (row && row->kind == ATTRIBUTE_INTEGER && num_i64(text, &number) == 0)
 		json_set_number(object, "value", number);
 	else if (row && row->kind == ATTRIBUTE_BOOLEAN && *text)
-		json_set_bool(object, "value", text_eq(text, "true"));
+		json_set_bool(object, "value", attribute_truth(text));
 	else
 		json_set_str(object, "value", text);
 }
@@ -218,7 +217,7 @@ static void attributes_merge_rows(struct attributes_output *out, const char *nam
 	const struct attribute *row;
 	int order;
 
-	while ((row = attribute_at(out->row))) {
+	while ((row = catalog_at(db_catalog(out->db), out->row))) {
 		order = name ? strcmp(row->name, name) : -1;
 		if (order > 0)
 			return;
@@ -237,7 +236,7 @@ static bool attributes_on_value(const char *name, const struct db_value *value, 
 
 	if (out->after && strcmp(name, out->after) <= 0)
 		return true;
-	row = attribute_find(name);
+	row = db_attribute(out->db, name);
 	attributes_merge_rows(out, name);
 	if (attributes_is_wanted(out->request, name) &&
 		(out->request->listing == RESOURCE_ALL || !attributes_is_emptied(row, value)))
@@ -286,10 +285,12 @@ void resource_read_attributes(struct resource_request *request)
 void resource_emit_attribute(
 	struct resource_request *request, const struct db *db, const char *object, const char *name)
 {
-	const struct attribute *row = attribute_find(name);
+	const struct attribute *row = db_attribute(db, name);
 	struct attributes_output out;
 	struct db_value value;
 
+	if (!row)
+		row = attribute_find(name);
 	if (!attributes_begin(&out, request, db, object))
 		return;
 	if (row && (row->kind == ATTRIBUTE_LIST || row->kind == ATTRIBUTE_NODERANGE)) {

@@ -17,7 +17,7 @@
 #include "base/text.h"
 #include "bridge/message.h"
 #include "io/loop.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 #include "plan/plan_effect.h"
 
 /* For up to so many nodes the answer has the whole listing, for more only what was changed. So has that to
@@ -127,13 +127,15 @@ static void reply_report(struct resource_request *request, json *report)
 /* True: a changed attribute does not appear in the listing, so the answer adds it. RESOURCE_CURRENT lists neither
  * cleared attributes nor hashes that were emptied. RESOURCE_ALL lists a cleared attribute only if the catalogue has
  * its very name, not a pattern such as custom.*. value NULL: it was cleared. */
-static bool write_is_unlisted(
-	const struct resource_request *request, const char *name, const struct db_value *value)
+static bool write_is_unlisted(const struct resource_request *request, const struct db *db,
+	const char *name, const struct db_value *value)
 {
-	const struct attribute *row = attribute_find(name);
+	const struct attribute *row = db_attribute(db, name);
 	bool current = request->listing == RESOURCE_CURRENT;
 
-	if (!row || row->kind == ATTRIBUTE_LIST || row->kind == ATTRIBUTE_NODERANGE)
+	if (!row)
+		return true;
+	if (row->kind == ATTRIBUTE_LIST || row->kind == ATTRIBUTE_NODERANGE)
 		return false;
 	if (value)
 		return current && row->kind == ATTRIBUTE_HASH && value->len == 0;
@@ -158,7 +160,7 @@ static void answer_changed(
 		bool set = group ? db_group_own(db, number, name, &value)
 				 : db_node_value(db, number, name, &value);
 
-		if (!whole || write_is_unlisted(request, name, set ? &value : NULL))
+		if (!whole || write_is_unlisted(request, db, name, set ? &value : NULL))
 			resource_emit_attribute(request, db, object, name);
 	}
 }

@@ -15,15 +15,17 @@
 #include "base/mem.h"
 #include "copy/replica.h"
 #include "core/roster.h"
+#include "database/own_table.h"
 #include "etcd/usage.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "member/member.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 #include "model/keys.h"
 #include "plan/plan.h"
 #include "plan/plan_effect.h"
+#include "plan/plan_former.h"
 #include "trust/seal.h"
 #include "write/admission.h"
 #include "write/writer.h"
@@ -32,6 +34,9 @@
 /* The time after a start during which requests wait until etcd has brought the copy from disk up to date. They do not
  * wait if etcd is known not to answer. */
 #define GRACE (3 * USEC_PER_SEC)
+
+/* The pause between two attempts to rename attributes. */
+#define RENAME_AGAIN (10 * USEC_PER_SEC)
 
 #define NOT_ENABLED "Collective mode not enabled on this system"
 
@@ -59,10 +64,13 @@ struct database {
 	struct writer *writer;		 /* NULL: likewise */
 	const struct identity *identity; /* likewise */
 	struct etcd_usage *usage;	 /* for the writer */
+	struct own_table *own_table;	 /* NULL: this server is no member */
 	struct replica_listener listener;
 	struct accounts *accounts;
 	struct db *empty; /* NULL until it is read */
 	bool storing_uuid, finishing, outdated;
+	usec_t rename_at; /* not before this time; USEC_NEVER: it is under way */
+	bool rename_fails;
 	struct list writes;
 	struct loop_defer *refuse;
 	struct loop_timer *grace; /* runs for GRACE after the member has started */
@@ -420,6 +428,38 @@ void database_ensure_uuid(struct database *d)
 	(void)database_write(accounts_change_plan(TAKE(change)), database_on_uuid_written, d, d);
 }
 
+/* ---- former names of attributes ---- */
+
+static void database_on_renamed(int rc, const char *why, struct plan *plan, void *arg)
+{
+	struct database *d = arg;
+	struct plan_outcome outcome;
+
+	plan_outcome(plan, &outcome);
+	d->rename_at = loop_now(d->config.rt->loop) + RENAME_AGAIN;
+	if (rc == 0 && outcome.revision)
+		log_info("database", "the attributes that an earlier release stored as custom.NAME "
+				     "have confluent's names now");
+	if (rc < 0 && !d->rename_fails)
+		log_warning("database",
+			"some attributes keep the custom names of an earlier release for now: %s",
+			why);
+	d->rename_fails = rc < 0;
+}
+
+/* The leader renames them as soon as no member needs the former names. The pulse brings further attempts. */
+static void database_rename_attributes(struct database *d)
+{
+	const struct db *db = database_db(d);
+
+	if (!db || !db_has_former_names(db) || db_readers(db) != DB_READERS_CURRENT)
+		return;
+	if (!member_leads(d->member) || loop_now(d->config.rt->loop) < d->rename_at)
+		return;
+	d->rename_at = USEC_NEVER;
+	(void)database_write(plan_new_former(db), database_on_renamed, d, d);
+}
+
 /* ---- life ---- */
 
 struct database *database_new(const struct database_config *config)
@@ -491,6 +531,7 @@ void database_attach(struct database *d, struct member *member, const struct ide
 	d->usage = usage;
 	accounts_attach(d->accounts, member_replica(member), identity);
 	d->writer = writer_new(&config);
+	d->own_table = own_table_new(d->config.rt->loop, member);
 	d->current = false;
 	loop_timer_after(d->grace, GRACE);
 	replica_listen(member_replica(member), &d->listener);
@@ -503,6 +544,7 @@ void database_detach(struct database *d)
 	admission_refuse(d->api.admission, "this member was stopped before the change began");
 	/* the writes that end here may still read */
 	writer_free(TAKE(d->writer));
+	own_table_free(TAKE(d->own_table));
 	accounts_attach(d->accounts, NULL, NULL);
 	d->member = NULL;
 	d->identity = NULL;
@@ -522,6 +564,10 @@ void database_changed(struct database *d)
 	rc = may_write(&record_rev, &why, d);
 	if (rc < 0 && rc != -EAGAIN)
 		admission_refuse(d->api.admission, why.text);
+	if (rc == 0) {
+		own_table_update(d->own_table);
+		database_rename_attributes(d);
+	}
 	writer_moved(d->writer);
 	database_notify(d);
 }

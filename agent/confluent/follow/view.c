@@ -12,9 +12,10 @@
 #include "bridge/status.h"
 #include "bridge/mirror.h"
 #include "follow/verdict.h"
+#include "expression/former_name.h"
 #include "hardware/supply.h"
 #include "io/clock.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 #include "trust/hashed.h"
 
 #define NODES_AT_ONCE 16
@@ -91,9 +92,24 @@ struct reading {
 	struct buf text;
 };
 
+/* Confluent gets its own name for a value that is still stored under a former one. */
 static json *reading_add(struct reading *r, const char *name)
 {
-	return json_set(r->entry, name, json_new_object());
+	return json_set(
+		r->entry, former_name_resolve(db_catalog(r->source->db), name), json_new_object());
+}
+
+/* Confluent refuses a string for a boolean attribute. Until its table is known, the value has to tell: an import and
+ * confluent's own writes store Python's words. */
+static bool reading_is_boolean(const struct reading *r, const char *name)
+{
+	const struct catalog *catalog = db_catalog(r->source->db);
+	const struct attribute *row = catalog_find(catalog, former_name_resolve(catalog, name));
+	const char *text = buf_cstr(&r->text);
+
+	if (row)
+		return row->kind == ATTRIBUTE_BOOLEAN;
+	return text_eq(text, "True") || text_eq(text, "False");
 }
 
 static void reading_add_secret(struct reading *r, const char *name, const struct db_value *value)
@@ -124,8 +140,8 @@ static bool reading_on_value(const char *name, const struct db_value *value, voi
 {
 	struct reading *r = arg;
 	const struct attribute *row = attribute_find(name);
+	char other[ATTRIBUTE_NAME_MAX + 1];
 	int64_t number;
-	bool truth;
 
 	/* No version of confluent has this attribute, and a bridge of a former release would pass it on. */
 	if (text_eq(name, "collective.preferredmanager"))
@@ -136,14 +152,16 @@ static bool reading_on_value(const char *name, const struct db_value *value, voi
 	if (!row || (value->kind == DB_HIDDEN && value->len == 0) ||
 		(r->source->alone && text_eq(name, DB_MANAGER)))
 		return true;
+	if (!text_eq(name, db_effective_name(r->source->db, r->node, name, other)))
+		return true;
 	if (value->kind == DB_HIDDEN && row->kind == ATTRIBUTE_HASH)
 		reading_add_hash(r, name, value->text);
 	else if (value->kind == DB_HIDDEN)
 		reading_add_secret(r, name, value);
 	else if (db_node_text(r->source->db, r->node, value, &r->text, NULL) < 0)
 		return true;
-	else if (attribute_boolean(name, buf_cstr(&r->text), &truth))
-		json_set_bool(reading_add(r, name), "value", truth);
+	else if (reading_is_boolean(r, name))
+		json_set_bool(reading_add(r, name), "value", attribute_truth(buf_cstr(&r->text)));
 	else if (row->kind == ATTRIBUTE_INTEGER &&
 		 num_i64_range(buf_cstr(&r->text), 0, INT32_MAX, &number) == 0)
 		json_set_number(reading_add(r, name), "value", number);

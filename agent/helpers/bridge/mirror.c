@@ -38,7 +38,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "bridge/message.h"
-#include "expression/attribute.h"
+#include "expression/former_name.h"
 #include "model/account_rules.h"
 #include "model/db.h"
 #include "model/db_table.h"
@@ -1157,61 +1157,58 @@ void mirror_done(struct mirror *m, bool applied)
  * the bridge. Calls add what a load leaves out. */
 
 /* Confluent refuses a whole load for one attribute that it does not know, and can be asked for its attributes only after the
- * load. So a load has only those of 3.9, the oldest version that can follow. The newer ones listed here are sent by calls, if
- * confluent knows them. */
+ * load. So a load has only those of 3.9, the oldest version that can follow. The newer ones, which are listed here or are
+ * not built in, are sent by calls if confluent knows them. */
 static const char *const recent_attributes[] = {"deployment.client_ip", "deployment.lock",
 	"deployment.state_last_updated", "deployment.storage",
-	"hardwaremanagement.manager_tls_name", "id.index", "net.extra_settings", "net.mtu",
-	"net.vlan_id", "pubkeys.tls", "pubkeys.tls_lifetime", "snmp.privacyprotocol"};
+	"hardwaremanagement.manager_tls_name", "id.index", "net.extra_settings", "net.lease_time",
+	"net.mtu", "net.vlan_id", "pubkeys.tls", "pubkeys.tls_lifetime", "secret.adminpassword",
+	"secret.adminuser", "secret.initialhardwaremanagementpassword",
+	"secret.initialhardwaremanagementuser", "snmp.authprotocol", "snmp.privacyprotocol"};
+
+static bool view_is_recent(const char *attribute)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(recent_attributes); i++) {
+		if (text_eq(attribute, recent_attributes[i]))
+			return true;
+	}
+	return !attribute_is_built_in(attribute);
+}
 
 static bool view_takes(const struct mirror *m, const char *attribute, bool loading)
 {
-	const char *first = strchr(attribute, '.'), *last = strrchr(attribute, '.');
-	char plain[ATTRIBUTE_NAME_MAX + 1];
+	char general[ATTRIBUTE_NAME_MAX + 1];
 
 	if (text_eq(attribute, "groups") || text_starts(attribute, "custom."))
 		return !text_eq(attribute, MIRROR_MARK);
+	if (!attribute_name_valid(attribute))
+		return false;
 	/* Confluent lists net.eth0.switch under its general name, net.switch. */
-	if (text_starts(attribute, "net.") || text_starts(attribute, "power.")) {
-		snprintf(plain, sizeof(plain), "%.*s%s", (int)(first - attribute), attribute, last);
-		attribute = plain;
-	}
-	for (size_t i = 0; loading && i < ARRAY_SIZE(recent_attributes); i++) {
-		if (text_eq(attribute, recent_attributes[i]))
-			return false;
-	}
+	if (text_starts(attribute, "net.") || text_starts(attribute, "power."))
+		attribute = attribute_general_name(attribute, general);
+	if (loading && view_is_recent(attribute))
+		return false;
 	return !m->attributes || json_get(m->attributes, attribute);
 }
 
-char *mirror_stored_name(const struct mirror *m, const char *attribute)
+/* Leaves the attributes that confluent takes. An agent that is not upgraded yet sends some under former names, and nodes could
+ * read a secret under such a name. */
+static void view_filter_attributes(const struct mirror *m, json *node, bool loading)
 {
-	if (attribute_find(attribute) || !attribute_name_valid(attribute) ||
-		text_starts(attribute, "crypted.") || !m->attributes ||
-		!view_takes(m, attribute, false))
-		return xstrdup(attribute);
-	return xasprintf(
-		"custom.%s%s", text_starts(attribute, "secret.") ? "nodesecret." : "", attribute);
+	for (const json *at = json_first(node), *next; at; at = next) {
+		const char *meaning = former_name_meaning(NULL, json_name(at));
+
+		next = json_next(at);
+		if (meaning && view_takes(m, meaning, loading) && !json_get(node, meaning))
+			json_set(node, meaning, json_clone(at));
+		if (meaning || !view_takes(m, json_name(at), loading))
+			json_remove(node, json_name(at));
+	}
 }
 
-/* Reverses mirror_stored_name(): adds the attribute to the node under confluent's name for it. Returns false, and adds nothing,
- * if both names are the same. */
-static bool view_add_original(const struct mirror *m, json *node, const json *item)
+bool mirror_knows_attribute(const struct mirror *m, const char *attribute)
 {
-	const char *name = text_after(json_name(item), "custom.nodesecret.");
-	const char *value = message_text(item, "value");
-	CLEANUP(freep) char *stored = NULL;
-
-	if (!name)
-		name = text_after(json_name(item), "custom.");
-	stored = name ? mirror_stored_name(m, name) : NULL;
-	if (!text_eq(stored, json_name(item)))
-		return false;
-	/* Confluent refuses a string for a boolean attribute. */
-	if (!text_starts(name, "secret.") && (text_eq(value, "True") || text_eq(value, "False")))
-		json_set_bool(view_replace(node, name), "value", attribute_truth(value));
-	else
-		json_set(node, name, json_clone(item));
-	return true;
+	return m->attributes && view_takes(m, attribute, false);
 }
 
 /* True if a member whose data may be old can go on answering this node: it has a key, and a 401 can't strand it. If the node is
@@ -1256,12 +1253,7 @@ static json *view_node(const struct mirror *m, const struct entry *e, bool loadi
 	 * one. */
 	if (loading && node_has(node, "pubkeys.tls"))
 		json_set_str(view_replace(node, "pubkeys.addpolicy"), "value", "manual");
-	for (const json *at = json_first(node), *next; at; at = next) {
-		next = json_next(at);
-		if (!view_takes(m, json_name(at), loading) ||
-			(!loading && view_add_original(m, node, at)))
-			json_remove(node, json_name(at));
-	}
+	view_filter_attributes(m, node, loading);
 	/* A following confluent fails every request that involves a node without a manager. So this member borrows an unmanaged
 	 * node that one of its nodes refers to, such as a PDU, and the nodes of mirror_borrow(): confluent is told that this
 	 * member manages them. */

@@ -117,9 +117,8 @@ struct mirror_installer *mirror_installer(struct mirror *m, const char *node);
 
 /* ---- questions ---- */
 
-/* The name under which confluent's attribute is stored; free() it. One that only a later confluent knows is stored as a custom
- * one, as by an import, and confluent gets it back under its own name. */
-char *mirror_stored_name(const struct mirror *m, const char *attribute);
+/* True: confluent has listed the attribute, or the one of which it is a named form. */
+bool mirror_knows_attribute(const struct mirror *m, const char *attribute);
 /* Of the last mirror_complete(); 0: there was none. */
 int64_t mirror_revision(const struct mirror *m);
 /* What confluent has. */

@@ -169,14 +169,12 @@ static json *value_parameter(const char *name, const json *item)
 	return parameter;
 }
 
-/* Returns the name under which the attribute is stored; the caller frees it. NULL: it can't be changed. */
-static char *stored_name(const struct work *w, const char *given)
+/* Returns the name for an alias, or NULL if the attribute can't be changed. */
+static const char *changeable_name(const char *given)
 {
 	const char *name = attribute_unalias(given);
 
-	if (text_eq(name, "id.index") || text_eq(name, MIRROR_MARK))
-		return NULL;
-	return mirror_stored_name(w->mirror, name);
+	return text_eq(name, "id.index") || text_eq(name, MIRROR_MARK) ? NULL : name;
 }
 
 /* Discovery names its own member as the manager if its view has none, along with what it has learnt of the BMC. */
@@ -231,7 +229,7 @@ static json *work_parameters(struct work *w, const json *attributes, bool claim)
 	const json *at;
 
 	json_foreach (at, attributes) {
-		CLEANUP(freep) char *name = stored_name(w, json_name(at));
+		const char *name = changeable_name(json_name(at));
 		const struct attribute *row = name ? attribute_find(name) : NULL;
 
 		if (!name || json_is_null(at) || (claim && text_eq(name, DB_MANAGER)))
@@ -309,6 +307,11 @@ static int work_each(struct work *w, int (*fn)(struct work *w, const char *name)
 	return rc;
 }
 
+static bool clear_is_possible(const struct work *w, const char *name)
+{
+	return attribute_is_built_in(name) || mirror_knows_attribute(w->mirror, name);
+}
+
 /* Confluent expands a pattern to all that it has of the node, which may be more than a command could clear. */
 static int clear_one(struct work *w, const char *object)
 {
@@ -317,11 +320,11 @@ static int clear_one(struct work *w, const char *object)
 	int rc = work_check_name(w, object);
 
 	json_foreach (at, w->args[1]) {
-		CLEANUP(freep) char *name = json_text(at) ? stored_name(w, json_text(at)) : NULL;
+		const char *name = json_text(at) ? changeable_name(json_text(at)) : NULL;
 
 		if (!json_text(at))
 			return -EINVAL;
-		if (!name || !attribute_find(name) || json_get(parameters, name))
+		if (!name || !clear_is_possible(w, name) || json_get(parameters, name))
 			continue;
 		work_note_attribute(w, name);
 		json_set_null(parameters, name);

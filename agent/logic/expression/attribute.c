@@ -14,6 +14,8 @@
 
 #define CUSTOM	   "custom."
 #define NODESECRET "custom.nodesecret."
+#define SECRET	   "secret."
+#define CRYPTED	   "crypted."
 
 /* The values of the column `where` in the table. */
 #define WHERE_NODE    .on_node = true
@@ -38,6 +40,13 @@ static const struct attribute attributes[] = {
 };
 
 #undef ATTRIBUTE
+
+/* The rows of the names that are not built in. */
+static const struct attribute other_text = {.name = "*", WHERE_BOTH, .expression = true};
+static const struct attribute other_secret = {
+	.name = SECRET "*", .kind = ATTRIBUTE_SECRET, WHERE_BOTH};
+static const struct attribute other_hash = {
+	.name = CRYPTED "*", .kind = ATTRIBUTE_HASH, WHERE_BOTH};
 
 static const struct {
 	const char *alias, *name;
@@ -80,22 +89,17 @@ static const struct attribute *find_row(const char *name)
 	return bsearch(name, attributes, ARRAY_SIZE(attributes), sizeof(*attributes), row_compare);
 }
 
-/* Finds the row net.switch for net.eth0.switch. */
-static const struct attribute *find_named(const char *name)
+const char *attribute_general_name(const char *name, char dst[ATTRIBUTE_NAME_MAX + 1])
 {
 	const char *first = strchr(name, '.'), *last = strrchr(name, '.');
-	char plain[ATTRIBUTE_NAME_MAX + 1];
-	const struct attribute *row;
-	size_t head, tail;
+	size_t head;
 
-	if (!first || first == last)
-		return NULL;
+	if (first == last)
+		return name;
 	head = (size_t)(first - name);
-	tail = strlen(last);
-	memcpy(plain, name, head);
-	memcpy(plain + head, last, tail + 1);
-	row = find_row(plain);
-	return row && row->named ? row : NULL;
+	memcpy(dst, name, head);
+	memcpy(dst + head, last, strlen(last) + 1);
+	return dst;
 }
 
 /* Is it custom.nodesecret, alone or with a name behind it? */
@@ -106,18 +110,46 @@ static bool is_node_secret(const char *name)
 	return strncasecmp(name, NODESECRET, len) == 0 && (!name[len] || name[len] == '.');
 }
 
+static const struct attribute *find_built_in(const char *name)
+{
+	char general[ATTRIBUTE_NAME_MAX + 1];
+	const struct attribute *row;
+
+	if (is_node_secret(name))
+		return find_row(NODESECRET "*");
+	if (text_starts(name, CUSTOM))
+		return find_row(CUSTOM "*");
+	row = find_row(name);
+	if (row)
+		return row;
+	row = find_row(attribute_general_name(name, general));
+	return row && row->named ? row : NULL;
+}
+
+static const struct attribute *find_other(const char *name)
+{
+	CLEANUP(freep) char *meant = attribute_hidden_meant(name);
+
+	if (meant || attribute_unalias(name) != name)
+		return NULL;
+	if (text_starts(name, SECRET))
+		return &other_secret;
+	return text_starts(name, CRYPTED) ? &other_hash : &other_text;
+}
+
 const struct attribute *attribute_find(const char *name)
 {
 	const struct attribute *row;
 
 	if (!attribute_name_valid(name))
 		return NULL;
-	if (is_node_secret(name))
-		return find_row(NODESECRET "*");
-	if (text_starts(name, CUSTOM))
-		return find_row(CUSTOM "*");
-	row = find_row(name);
-	return row ? row : find_named(name);
+	row = find_built_in(name);
+	return row ? row : find_other(name);
+}
+
+bool attribute_is_built_in(const char *name)
+{
+	return attribute_name_valid(name) && find_built_in(name);
 }
 
 bool attribute_refers_to_node(const char *name)
@@ -181,24 +213,16 @@ char *attribute_hidden_meant(const char *name)
 		meant = xstrdup(row);
 	} else if (is_node_secret(meant)) {
 		memcpy(meant, NODESECRET, MIN(len, strlen(NODESECRET)));
+	} else if (strncasecmp(meant, SECRET, strlen(SECRET)) == 0) {
+		memcpy(meant, SECRET, strlen(SECRET));
+	} else if (strncasecmp(meant, CRYPTED, strlen(CRYPTED)) == 0) {
+		memcpy(meant, CRYPTED, strlen(CRYPTED));
 	} else {
 		free(TAKE(meant));
 	}
 	if (meant && (text_eq(meant, name) || !attribute_name_valid(meant)))
 		free(TAKE(meant));
 	return meant;
-}
-
-const struct attribute *attribute_referred(const char *name, struct err *err)
-{
-	const struct attribute *row = attribute_find(attribute_unalias(name));
-	char shown[TEXT_PRINTABLE_MAX];
-
-	if (row && row->on_node)
-		return row;
-	err_set(err, -ENOENT, "%s is not a valid attribute name",
-		text_printable(name, strlen(name), shown));
-	return NULL;
 }
 
 const struct attribute *attribute_at(size_t i)

@@ -1,10 +1,10 @@
 /*
- * The catalogue of attributes: their names, values and purpose. Checks, aliases, the manual page and completion are
- * based on one table, attributes.def.
+ * The built-in table of attributes, attributes.def: their names, values and purpose. It decides how a value is stored. Commands
+ * also accept what the members' confluents list (expression/catalog.h).
  *
- * A name is known if it is in the table, if it begins with `custom.`, or if it is a named form of an attribute in the
- * table that allows it: net.eth0.switch for net.switch. Every name must match [A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)* and have at
- * most ATTRIBUTE_NAME_MAX bytes.
+ * Any name can be stored that matches [A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)* and has at most ATTRIBUTE_NAME_MAX bytes. It is built in
+ * if it is in the table, if it begins with `custom.`, or if it is a named form of an attribute in the table that allows it:
+ * net.eth0.switch for net.switch. Any other is a secret after `secret.`, a hash after `crypted.`, and otherwise a text.
  */
 #ifndef EXPRESSION_ATTRIBUTE_H
 #define EXPRESSION_ATTRIBUTE_H
@@ -50,20 +50,21 @@ struct attribute {
 	const char *help;
 };
 
-/* The row of a name or a named form; NULL: unknown. Aliases are unknown here. custom.* and custom.nodesecret.* have a row
- * each. The latter is found in any case of letters, so that no secret is taken for an ordinary attribute. */
+/* The row by which a name is stored. NULL: it is malformed, an alias, or a misspelling of a hidden attribute.
+ * custom.nodesecret.* is found in any case of letters, so that no secret is taken for an ordinary attribute. */
 const struct attribute *attribute_find(const char *name);
+bool attribute_is_built_in(const char *name);
+/* Returns net.switch for net.eth0.switch, and a name with fewer parts unchanged. The name must be valid. */
+const char *attribute_general_name(const char *name, char dst[ATTRIBUTE_NAME_MAX + 1]);
 /* The name for an alias (hardwaremanagement.manager for bmc), or the name itself. */
 const char *attribute_unalias(const char *name);
-/* The attribute that an expression means by this name or alias. NULL, with upstream's text: there is none. */
-const struct attribute *attribute_referred(const char *name, struct err *err);
 /* The i-th row, in code point order of names; NULL behind the last. */
 const struct attribute *attribute_at(size_t i);
 /* " (did you mean location.u?)" for a mistyped name, or "" if no name is similar. Returns hint. */
 #define ATTRIBUTE_HINT_MAX 96
 const char *attribute_hint(const char *typed, char hint[ATTRIBUTE_HINT_MAX]);
 bool attribute_name_valid(const char *name);
-/* For unknown names: the attribute with a hidden value that the name may mean, because it differs only in the case of
+/* The attribute with a hidden value that the name may mean, because it differs only in the case of
  * letters or in blanks around it, or is an alias. Returns new text; NULL: there is none, or name is exactly it. */
 char *attribute_hidden_meant(const char *name);
 /* Is its value never shown? */

@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "expression/expression.h"
+#include "expression/former_name.h"
 #include "model/db_private.h"
 #include "model/keys.h"
 
@@ -50,7 +51,7 @@ struct db_name *db_name_find(const struct db *db, const char *name)
 	return name_of_hash(db, name, db_hash(db, name, strlen(name)));
 }
 
-/* Adds a use; NULL: there is no such attribute. */
+/* Adds a use; NULL: no attribute can have this name. */
 static struct db_name *db_name_use(struct db *db, const char *name)
 {
 	size_t len = strlen(name);
@@ -66,6 +67,8 @@ static struct db_name *db_name_use(struct db *db, const char *name)
 		use->row = row;
 		memcpy(use->text, name, len);
 		table_add(&db->names, &use->link, hash);
+		if (former_name_meaning(db->catalog, name))
+			db->n_former_names++;
 	}
 	use->refs++;
 	return use;
@@ -75,6 +78,8 @@ static void db_name_drop(struct db *db, struct db_name *name)
 {
 	if (--name->refs > 0)
 		return;
+	if (former_name_meaning(db->catalog, name->text))
+		db->n_former_names--;
 	table_remove(&db->names, &name->link);
 	free(name);
 }
@@ -624,6 +629,7 @@ void db_free(struct db *db)
 	db_order_free(db->order);
 	db_managed_free(db->managed);
 	db_touches_free(db->touches);
+	catalog_release(db->catalog);
 	free(db);
 }
 
@@ -715,8 +721,7 @@ static int db_key_name(
 
 	if (!name)
 		return err_set(why, -EINVAL,
-			"unknown attribute %s (nodeattributes(5) lists them; any name that begins "
-			"with custom. may be used)",
+			"%s is not a valid attribute name (see nodeattributes(5))",
 			text_printable(parts->attribute, strlen(parts->attribute), shown));
 	if (parts->of_group ? !name->row->on_group
 			    : !name->row->on_node || name->row->kind == ATTRIBUTE_NODERANGE) {

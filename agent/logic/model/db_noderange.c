@@ -64,13 +64,13 @@ static bool db_noderange_is_pattern(const char *name)
 	return strchr(name, '*') != NULL;
 }
 
-/* Does the pattern match a name of the table, or one that is in use? */
+/* Does the pattern match a name of the catalog, or one that is in use? */
 static bool db_noderange_matches_some(const struct db *db, const char *pattern)
 {
 	struct table_link *link = NULL;
 	const struct attribute *row;
 
-	for (size_t i = 0; (row = attribute_at(i)); i++) {
+	for (size_t i = 0; (row = catalog_at(db->catalog, i)); i++) {
 		if (row->on_node && attribute_matches(pattern, row->name))
 			return true;
 	}
@@ -85,7 +85,8 @@ static bool db_noderange_matches_some(const struct db *db, const char *pattern)
 
 static int db_noderange_may_filter(const void *arg, const char *name, struct err *err)
 {
-	const struct attribute *row = db_noderange_is_pattern(name) ? NULL : attribute_find(name);
+	const struct attribute *row =
+		db_noderange_is_pattern(name) ? NULL : db_attribute(arg, name);
 	char shown[TEXT_PRINTABLE_MAX], hint[ATTRIBUTE_HINT_MAX];
 
 	if (text_starts(name, "secret.") || text_starts(name, "custom.nodesecret."))
@@ -168,7 +169,9 @@ static bool db_noderange_some_value(const void *arg, uint32_t node, const char *
 	if (text_eq(name, "groups"))
 		return offer_groups(&query);
 	if (!db_noderange_is_pattern(name)) {
-		db_node_value(arg, node, name, &value);
+		char other[ATTRIBUTE_NAME_MAX + 1];
+
+		db_node_value(arg, node, db_effective_name(arg, node, name, other), &value);
 		return offer_value(&query, &value);
 	}
 	if (attribute_matches(name, "groups")) {

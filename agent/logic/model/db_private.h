@@ -4,6 +4,7 @@
  *     db.c            puts and deletes: from keys to nodes, groups, items and invalid keys
  *     db_read.c       nodes and groups for readers, natural order
  *     db_value.c      values of attributes: own, inherited, all of them; expressions
+ *     db_catalog.c    the names of attributes: known ones, and former ones
  *     db_noderange.c  the database as a source of noderanges
  *     db_managed.c    the index by collective.manager
  *     db_touched.c    which nodes and groups have changed, for readers that follow
@@ -25,6 +26,7 @@
 #include "base/hash.h"
 #include "expression/attribute.h"
 #include "model/db.h"
+#include "model/db_catalog.h"
 #include "model/db_table.h"
 
 #define DB_OBJECTS_MAX                                                                             \
@@ -169,6 +171,9 @@ struct db {
 	struct db_managed *managed;
 	struct db_touches *touches;
 	struct db_references *references;
+	struct catalog *catalog;
+	enum db_readers readers;
+	size_t n_former_names; /* among `names` */
 };
 
 static inline struct db_node *db_node_of(struct db_object *object)

@@ -84,13 +84,15 @@ static int db_evaluate_on_attribute(
 	const char *written, struct buf *out, struct err *err, void *arg)
 {
 	struct evaluation *e = arg;
-	const char *full = attribute_unalias(written);
-	const struct attribute *row = attribute_referred(written, err);
+	const struct attribute *row = db_attribute_referred(e->db, written, err);
+	char other[ATTRIBUTE_NAME_MAX + 1];
+	const char *full;
 	const struct db_name *name;
 	struct db_value value;
 
 	if (!row)
 		return -ENOENT;
+	full = db_effective_name(e->db, e->node->object.number, attribute_unalias(written), other);
 	name = row->kind == ATTRIBUTE_LIST ? NULL : db_name_find(e->db, full);
 	if (!name || !db_value_of(e->db, e->node, name, &value))
 		return 0;

@@ -2,6 +2,7 @@ agent_libagent_a_SOURCES += \
 	%D%/account_rules.c %D%/account_rules.h \
 	%D%/candidates.c %D%/candidates.h \
 	%D%/db.c %D%/db.h \
+	%D%/db_catalog.c %D%/db_catalog.h \
 	%D%/db_managed.c \
 	%D%/db_noderange.c \
 	%D%/db_private.h \

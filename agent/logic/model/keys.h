@@ -20,6 +20,7 @@
 #define KEY_GROUPS     "groups/"
 #define KEY_NODEINDEX  "nodeindex"
 #define KEY_INSTALLERS "installers/"
+#define KEY_ATTRIBUTES "attributes/"
 #define KEY_WRITES     "writes/"
 
 #define KEY_USERS      "users/"

@@ -490,7 +490,7 @@ static int backup_check_set(struct backup *backup, const struct attribute *attri
 	struct plan_request request = {.how = how};
 	const struct plan_value *value;
 	int rc = plan_request_init(
-		&request, &change, false, backup->of_node ? "" : NULL, false, err);
+		&request, &change, attribute, false, backup->of_node ? "" : NULL, false, err);
 
 	if (rc == 0)
 		rc = plan_request_value(&request, name, &value, err);
@@ -579,7 +579,7 @@ void backup_value(struct backup *backup, const char *name, enum backup_form form
 	meant = attribute_hidden_meant(name);
 	if (meant)
 		name = meant;
-	attribute = attribute_name_valid(name) ? attribute_find(name) : NULL;
+	attribute = attribute_find(name);
 	text_printable(name, strlen(name), shown);
 	if (!attribute)
 		backup_problem(backup, "unknown attribute %s", shown);

@@ -19,7 +19,8 @@ static bool edit_allows_braces(const struct attribute *attribute)
 
 int backup_edit_check(const struct backup_edit *edit, struct err *err)
 {
-	const struct attribute *attribute = attribute_find(attribute_unalias(edit->attribute));
+	const struct attribute *attribute =
+		catalog_find(edit->catalog, attribute_unalias(edit->attribute));
 	const struct plan_change change = {.name = edit->attribute,
 		.how = edit->expression ? PLAN_EXPRESSION : PLAN_VALUE,
 		.value = edit->text};
@@ -30,7 +31,7 @@ int backup_edit_check(const struct backup_edit *edit, struct err *err)
 	if (attribute && attribute->kind == ATTRIBUTE_INTEGER)
 		return 0;
 	rc = plan_request_init(
-		&request, &change, false, edit->node ? edit->object : NULL, false, err);
+		&request, &change, attribute, false, edit->node ? edit->object : NULL, false, err);
 	if (rc == 0 && request.attribute->kind == ATTRIBUTE_NODERANGE && *edit->text &&
 		noderange_lacks_operand(edit->text, err))
 		return -EINVAL;

@@ -16,9 +16,12 @@
 #define BACKUP_EDIT_MARK   "unedited" /* beside "value", "expression" or "role" */
 #define BACKUP_EDIT_STRICT "_strict"
 
+struct catalog;
+
 struct backup_edit {
 	bool node, expression;
 	const char *object, *attribute, *text;
+	const struct catalog *catalog; /* NULL: only built-in attributes are known */
 };
 
 /* -EINVAL: a command would refuse the value, or would take it for an expression. */

@@ -13,6 +13,7 @@ agent_libagent_a_SOURCES += \
 	%D%/plan_claim.c \
 	%D%/plan_effect.c %D%/plan_effect.h \
 	%D%/plan_expressions.c \
+	%D%/plan_former.c %D%/plan_former.h \
 	%D%/plan_group.c \
 	%D%/plan_node_groups.c \
 	%D%/plan_copy.c \

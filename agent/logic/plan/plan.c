@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "expression/former_name.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_progress.h"
 #include "plan/backup.h"
@@ -49,6 +50,7 @@ void plan_free(struct plan *plan)
 	}
 	for (size_t i = 0; i < plan->n_requests; i++)
 		plan_request_done(&plan->requests[i]);
+	catalog_release(plan->catalog);
 	if (plan->records)
 		plan->records->release(plan->records_arg);
 	if (plan->history)
@@ -529,29 +531,73 @@ static void plan_note_unlisted(struct plan *plan, const struct plan_request *req
 		plan_names_add(&plan->notes, note);
 }
 
-int plan_add_requests(struct plan *plan, const struct plan_change *changes, size_t n,
+/* Returns the row by which a change of this name is checked, or NULL if it is refused. */
+static const struct attribute *plan_row_for(
+	const struct db *db, const char *name, enum plan_how how)
+{
+	const char *meaning = former_name_meaning(db_catalog(db), name);
+	const struct attribute *row = catalog_find(db_catalog(db), meaning ? meaning : name);
+
+	if (row)
+		return row;
+	if (meaning)
+		return attribute_find(meaning);
+	/* What no confluent lists any more can still be cleared. */
+	return how == PLAN_CLEAR ? db_attribute(db, name) : NULL;
+}
+
+static int plan_add_request(struct plan *plan, const struct plan_change *change,
+	const struct attribute *row, const char *first, struct err *err)
+{
+	struct plan_request *request = &plan->requests[plan->n_requests++];
+
+	request->catalog = plan->catalog;
+	return plan_request_init(request, change, row, !first, first, first && !plan->create, err);
+}
+
+static int plan_add_change(struct plan *plan, const struct db *db, const struct plan_change *given,
 	const char *first, struct err *err)
 {
-	bool patterns = first && !plan->create;
+	const char *name = attribute_unalias(given->name);
+	const struct attribute *row = plan_row_for(db, name, given->how);
+	char stored[ATTRIBUTE_NAME_MAX + 1], other[ATTRIBUTE_NAME_MAX + 1];
+	struct plan_change change = *given, clear = {.how = PLAN_CLEAR, .value = ""};
+	int rc;
+
+	change.name = row ? db_stored_name(db, name, stored) : name;
+	if (plan_find_request(plan, change.name))
+		return err_set(err, -EINVAL, "%s appears twice in the request", given->name);
+	rc = change.how == PLAN_CLEAR ? 0 : db_check_storable(db, name, err);
+	if (rc == 0)
+		rc = plan_add_request(plan, &change, row, first, err);
+	if (rc < 0)
+		return rc;
+	plan_note_unlisted(plan, &plan->requests[plan->n_requests - 1]);
+	if (change.name == stored && change.how != PLAN_CLEAR)
+		plan_names_addf(&plan->notes, "%s is stored as %s until all members are upgraded",
+			former_name_meaning(plan->catalog, stored), stored);
+	clear.name = db_other_name(db, change.name, other);
+	if (!row || !clear.name || !db_uses_name(db, clear.name))
+		return 0;
+	plan->requests[plan->n_requests].implied = true;
+	return plan_add_request(plan, &clear, row, first, err);
+}
+
+int plan_add_requests(struct plan *plan, const struct db *db, const struct plan_change *changes,
+	size_t n, const char *first, struct err *err)
+{
+	int rc = 0;
 
 	if (n > PLAN_CHANGES_MAX)
 		return err_set(err, -EINVAL,
 			"%zu attributes in one request, at most %d are accepted", n,
 			PLAN_CHANGES_MAX);
-	plan->requests = xcalloc(MAX(n, (size_t)1), sizeof(*plan->requests));
-	for (size_t i = 0; i < n; i++) {
-		int rc;
-
-		if (plan_find_request(plan, attribute_unalias(changes[i].name)))
-			return err_set(
-				err, -EINVAL, "%s appears twice in the request", changes[i].name);
-		rc = plan_request_init(&plan->requests[plan->n_requests++], &changes[i], !first,
-			first, patterns, err);
-		if (rc < 0)
-			return rc;
-		plan_note_unlisted(plan, &plan->requests[i]);
-	}
-	return 0;
+	plan->catalog = catalog_retain(db_catalog(db));
+	/* Each change may imply a second request. */
+	plan->requests = xcalloc(MAX(2 * n, (size_t)1), sizeof(*plan->requests));
+	for (size_t i = 0; i < n && rc == 0; i++)
+		rc = plan_add_change(plan, db, &changes[i], first, err);
+	return rc;
 }
 
 int plan_add_nodes(struct plan *plan, const struct db *db, struct plan_pieces *pieces,
@@ -769,7 +815,7 @@ size_t plan_changed_names(const struct plan *plan, char ***ret)
 	for (size_t i = 0; i < plan->n_requests; i++) {
 		const struct plan_request *request = &plan->requests[i];
 
-		if (request->attribute)
+		if (request->attribute && !request->implied)
 			names[n++] = request->name;
 		for (size_t j = 0; j < request->n && !request->attribute; j++)
 			names[n++] = request->values[j]->name;

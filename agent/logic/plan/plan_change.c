@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "expression/expression.h"
+#include "model/placeholders.h"
 #include "plan/plan_private.h"
 
 static void plan_value_free(struct plan_value *value)
@@ -172,6 +173,12 @@ static int plan_value_fill(
 	const struct attribute *attribute = value->attribute;
 	bool hidden = attribute_hidden(attribute);
 
+	if (text_eq(value->name, DB_CANDIDATES) && strstr(text, MIRROR_UNSERVED))
+		return err_set(err, -EINVAL,
+			"Attribute %s: a value with '%s' is what confluent shows in the place of "
+			"the "
+			"candidates; leave it out, or name members",
+			value->name, MIRROR_UNSERVED);
 	if (how == PLAN_HASHED && attribute->kind != ATTRIBUTE_HASH)
 		return err_set(err, -EINVAL, "Attribute %s does not accept a hash", value->name);
 	if (how == PLAN_PREPEND || how == PLAN_REMOVE || how == PLAN_LIST)
@@ -245,6 +252,17 @@ static size_t plan_request_find_value(
 	return low;
 }
 
+/* A pattern may match an attribute that no confluent lists any more. */
+static const struct attribute *plan_request_row(
+	const struct plan_request *request, const char *name)
+{
+	const struct attribute *row = request->attribute;
+
+	if (!row)
+		row = catalog_find(request->catalog, name);
+	return row ? row : attribute_find(name);
+}
+
 int plan_request_value(struct plan_request *request, const char *name,
 	const struct plan_value **ret, struct err *err)
 {
@@ -259,7 +277,7 @@ int plan_request_value(struct plan_request *request, const char *name,
 	}
 	value = xcalloc(1, sizeof(*value));
 	value->name = xstrdup(name);
-	value->attribute = request->attribute ? request->attribute : attribute_find(name);
+	value->attribute = plan_request_row(request, name);
 	value->clear = request->how == PLAN_CLEAR;
 	if (!value->clear) {
 		if (!value->attribute)
@@ -332,8 +350,9 @@ static int plan_change_list_of_groups(struct plan_request *request, struct err *
 	return 0;
 }
 
-int plan_request_init(struct plan_request *ret, const struct plan_change *change, bool clearing_any,
-	const char *first, bool patterns, struct err *err)
+int plan_request_init(struct plan_request *ret, const struct plan_change *change,
+	const struct attribute *attribute, bool clearing_any, const char *first, bool patterns,
+	struct err *err)
 {
 	const char *name = attribute_unalias(change->name);
 	bool clear = change->how == PLAN_CLEAR;
@@ -350,7 +369,7 @@ int plan_request_init(struct plan_request *ret, const struct plan_change *change
 	ret->value = xstrndup(given, len);
 	if (patterns && plan_change_is_pattern(name))
 		return 0;
-	ret->attribute = attribute_find(name);
+	ret->attribute = attribute;
 	if (clear && clearing_any && (!ret->attribute || !ret->attribute->on_group)) {
 		ret->attribute = NULL;
 		return 0;

@@ -21,6 +21,7 @@
 #define ANY_NODE "r1c1s1u1n1p1"
 
 struct trial {
+	const struct db *db;
 	size_t budget;
 	bool guessed, unknown; /* a reference was */
 };
@@ -29,7 +30,7 @@ static int trial_on_attribute(const char *name, struct buf *out, struct err *err
 {
 	struct trial *trial = arg;
 
-	if (!attribute_referred(name, err)) {
+	if (!db_attribute_referred(trial->db, name, err)) {
 		trial->unknown = true;
 		return -ENOENT;
 	}
@@ -98,7 +99,7 @@ static bool request_sets_expression(const struct plan_request *request)
 
 void plan_check_expressions(struct plan *plan, const struct db *db)
 {
-	struct trial trial = {.budget = EXPRESSION_BUDGET};
+	struct trial trial = {.db = db, .budget = EXPRESSION_BUDGET};
 	const char *nodes[NODES_MAX];
 
 	for (size_t i = 0; i < plan->n_requests && trial.budget; i++) {

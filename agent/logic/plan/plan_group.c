@@ -371,7 +371,7 @@ static int plan_group_fill(struct plan *plan, const struct db *db, struct plan_p
 	plan->about_group = true;
 	plan->group = xstrdup(group);
 	plan->new_group = !db_group_find(db, group, &number);
-	rc = plan_add_requests(plan, changes, n, NULL, err);
+	rc = plan_add_requests(plan, db, changes, n, NULL, err);
 	if (rc == 0)
 		rc = plan_group_check_requests(plan, err);
 	if (rc < 0)

@@ -128,7 +128,7 @@ static int preview_on_reference(const char *name, struct buf *out, struct err *e
 	struct preview *p = arg;
 	struct db_value value;
 
-	if (!attribute_referred(name, err))
+	if (!db_attribute_referred(p->db, name, err))
 		return -ENOENT;
 	name = attribute_unalias(name);
 	p->changes = p->changes || preview_changes(p, name);

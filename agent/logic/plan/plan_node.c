@@ -122,7 +122,7 @@ static int plan_node_set_one(struct node_change *s, const char *name)
 	key = unit_key(s->unit, KEY_NODES, s->job->object, name);
 	there = db_raw(s->db, key, &revision);
 	if (value->clear) {
-		if (!there || db_node_own(s->db, s->node, name, &own))
+		if (!s->request->implied && (!there || db_node_own(s->db, s->node, name, &own)))
 			plan_node_warn_of_clear(s, name);
 		if (there) {
 			unit_compare(s->unit, PLAN_MOD, key, revision);
@@ -363,7 +363,7 @@ int plan_new_node_set(struct plan **ret, const struct db *db, struct plan_pieces
 		return err_set(err, -EINVAL,
 			"Bad Request - No action to take, noderange is empty (if trying to define "
 			"group attributes, use nodegroupattrib)");
-	rc = plan_add_requests(plan, changes, n, plan->jobs[0].object, err);
+	rc = plan_add_requests(plan, db, changes, n, plan->jobs[0].object, err);
 	if (rc < 0)
 		return plan_bad(err);
 	plan->make = make;
@@ -509,7 +509,7 @@ int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pie
 		return rc;
 	natsort_sort((const char **)plan->range.at, plan->range.n);
 	rc = plan_add_requests(
-		plan, changes, n, one ? plan->jobs[0].object : plan->range.at[0], err);
+		plan, db, changes, n, one ? plan->jobs[0].object : plan->range.at[0], err);
 	if (rc < 0)
 		return plan_bad(err);
 	plan->make = make;

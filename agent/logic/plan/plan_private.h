@@ -11,6 +11,7 @@
 #ifndef PLAN_PLAN_PRIVATE_H
 #define PLAN_PLAN_PRIVATE_H
 
+#include "model/db_catalog.h"
 #include "model/db_references.h"
 #include "noderange/noderange.h"
 #include "plan/plan.h"
@@ -63,6 +64,8 @@ struct plan_value {
 struct plan_request {
 	enum plan_how how;
 	bool of_confluent;
+	bool implied; /* it clears the other name of an attribute that another request changes */
+	const struct catalog *catalog;	   /* for the names that a pattern matches */
 	char *name;			   /* never an alias */
 	char *value;			   /* as given */
 	const struct attribute *attribute; /* NULL: name is a pattern */
@@ -74,9 +77,11 @@ struct plan_request {
 };
 
 /* Makes a request of a change, with all checks that need no node. first: a node to be named in
- * errors; NULL for a group. patterns: allows names with '*'. */
-int plan_request_init(struct plan_request *ret, const struct plan_change *change, bool clearing_any,
-	const char *first, bool patterns, struct err *err);
+ * errors; NULL for a group. patterns: allows names with '*'. attribute: the row of the name, which must outlive the
+ * request; NULL: the name is unknown. */
+int plan_request_init(struct plan_request *ret, const struct plan_change *change,
+	const struct attribute *attribute, bool clearing_any, const char *first, bool patterns,
+	struct err *err);
 /* The same for a literal value, without the checks. */
 void plan_request_init_value(struct plan_request *ret, const char *name, const char *value);
 void plan_request_done(struct plan_request *request);
@@ -233,8 +238,9 @@ struct plan {
 
 	struct plan_request *requests;
 	size_t n_requests;
-	char *group; /* that the request changes, or whose members change */
-	char *to;    /* new name of the group, or expression for the new names of nodes */
+	struct catalog *catalog; /* has the rows of the requests */
+	char *group;		 /* that the request changes, or whose members change */
+	char *to; /* new name of the group, or expression for the new names of nodes */
 	bool create;
 	bool removes_nodes;		       /* the nodes are deleted or renamed */
 	bool new_group;			       /* the group did not exist when the plan was made */
@@ -292,8 +298,8 @@ void plan_fail(struct plan *plan, struct job *job, const char *why);
 /* Prepends "Bad Request - " to the error. Returns -EINVAL. */
 int plan_bad(struct err *err);
 /* Calls plan_request_init() for all changes. */
-int plan_add_requests(struct plan *plan, const struct plan_change *changes, size_t n,
-	const char *first, struct err *err);
+int plan_add_requests(struct plan *plan, const struct db *db, const struct plan_change *changes,
+	size_t n, const char *first, struct err *err);
 struct plan_request *plan_find_request(struct plan *plan, const char *name);
 /* Adds writes of all new values to the unit of a new object. Returns WORK_UNIT or a negative errno. */
 int plan_put_values(struct plan *plan, const char *folder, const char *object, struct unit *unit,

@@ -176,6 +176,16 @@ static void registry_end_drain(const struct registry_job *job, struct etcd_txn *
 		etcd_txn_delete(txn, ETCD_THEN, key);
 }
 
+/* The attributes that only a deleted member's confluent lists are not accepted any more. */
+static void registry_drop_table(const struct registry_job *job, struct etcd_txn *txn)
+{
+	CLEANUP(freep)
+	char *key =
+		xasprintf("%s" KEY_ATTRIBUTES "%s", member_prefix(job->member), job->record.name);
+
+	etcd_txn_delete(txn, ETCD_THEN, key);
+}
+
 static void registry_add_history(const struct registry_job *job, struct etcd_txn *txn)
 {
 	CLEANUP(freep)
@@ -210,6 +220,7 @@ static struct etcd_txn *registry_build(void *arg)
 		etcd_txn_put(txn, ETCD_THEN, job->record_key, job->value, strlen(job->value), 0);
 	} else {
 		etcd_txn_delete(txn, ETCD_THEN, job->record_key);
+		registry_drop_table(job, txn);
 	}
 	registry_revoke(job, txn);
 	registry_end_drain(job, txn);

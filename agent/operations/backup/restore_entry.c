@@ -10,8 +10,7 @@
 #include "backup/restore_keys.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "expression/attribute.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 #include "model/keys.h"
 #include "plan/backup.h"
 #include "plan/backup_edit.h"
@@ -125,11 +124,19 @@ static void restore_entry_add_secret(const struct entry_reader *r, const char *a
 		backup_value(r->reader->backup, attribute, BACKUP_SEALED, sealed, strlen(sealed));
 }
 
-static void read_secret(const struct entry_reader *r, const char *attribute, const char *text)
+/* The caller frees the key. */
+static char *restore_entry_key(const struct entry_reader *r, const char *attribute)
 {
-	CLEANUP(freep)
-	char *key = xasprintf(
+	return xasprintf(
 		"%s%s/%s", r->node ? KEY_NODES : KEY_GROUPS, r->name, attribute_unalias(attribute));
+}
+
+/* The secret was sealed for its name in the backup, which may be a former one. */
+static void read_secret(
+	const struct entry_reader *r, const char *attribute, const json *item, const char *text)
+{
+	CLEANUP(freep) char *sealed_for = restore_entry_key(r, json_name(item));
+	CLEANUP(freep) char *key = restore_entry_key(r, attribute);
 	char *clear = NULL;
 	struct err err = {""};
 	size_t len;
@@ -143,7 +150,7 @@ static void read_secret(const struct entry_reader *r, const char *attribute, con
 		backup_value(r->reader->backup, attribute, BACKUP_VALUE, "", 0);
 		return;
 	}
-	rc = restore_entry_open(r->reader, key, text, &clear, &len, &err);
+	rc = restore_entry_open(r->reader, sealed_for, text, &clear, &len, &err);
 	if (rc < 0 && has_keys_of_confluent(r)) {
 		restore_entry_note(
 			r, attribute, "is left out: it can't be decrypted; set it again");
@@ -174,12 +181,11 @@ static void read_hash(const struct entry_reader *r, const char *attribute, const
 }
 
 /* Adds a value or an expression. In a dump of the configuration, an edited one gets the checks of a command. */
-static void read_text(
-	const struct entry_reader *r, const json *item, enum backup_form form, const char *text)
+static void read_text(const struct entry_reader *r, const char *attribute, const json *item,
+	enum backup_form form, const char *text)
 {
-	const char *attribute = json_name(item);
-	const struct backup_edit edit = {
-		r->node, form == BACKUP_EXPRESSION, r->name, attribute, text};
+	const struct backup_edit edit = {r->node, form == BACKUP_EXPRESSION, r->name,
+		json_name(item), text, db_catalog(r->reader->db)};
 	struct backup *backup = r->reader->backup;
 	CLEANUP(freep) char *mark = NULL;
 	struct db_value own;
@@ -227,7 +233,7 @@ static void read_plain(const struct entry_reader *r, const char *attribute, cons
 		text = truth ? "true" : "false";
 	}
 	if (text)
-		read_text(r, item, BACKUP_VALUE, text);
+		read_text(r, attribute, item, BACKUP_VALUE, text);
 	else if (!json_is_null(value))
 		backup_problem(backup, "%s: its value is %s, not a string", attribute,
 			json_type_name(value));
@@ -242,16 +248,16 @@ static bool restore_entry_is_hash(const char *name)
 
 /* Release 0.1.0 did not treat names like custom.NodeSecret.x as secrets, so they may hold expressions. A secret
  * can't, and a backup does not have the expression's value for each node. */
-static void read_expression(const struct entry_reader *r, const json *item, const char *text)
+static void read_expression(
+	const struct entry_reader *r, const char *attribute, const json *item, const char *text)
 {
-	const char *attribute = json_name(item);
 	CLEANUP(freep) char *meant = attribute_hidden_meant(attribute);
 
 	if (meant)
 		restore_entry_missing(
 			r, attribute, "a secret cannot be an expression: set it again");
 	else
-		read_text(r, item, BACKUP_EXPRESSION, text);
+		read_text(r, attribute, item, BACKUP_EXPRESSION, text);
 }
 
 static void read_attribute(const struct entry_reader *r, const char *attribute, const json *item)
@@ -285,9 +291,9 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 	else if (hash)
 		read_hash(r, attribute, hash);
 	else if (crypt)
-		read_secret(r, attribute, crypt);
+		read_secret(r, attribute, item, crypt);
 	else if (expression)
-		read_expression(r, item, expression);
+		read_expression(r, attribute, item, expression);
 	else if (json_get(item, "value"))
 		read_plain(r, attribute, item);
 	else if (json_count(item) > 0)
@@ -295,6 +301,31 @@ static void read_attribute(const struct entry_reader *r, const char *attribute, 
 	else if (restore_entry_is_hash(attribute))
 		/* an empty hash was set on purpose, to override the hash of a group */
 		read_hash(r, attribute, "");
+}
+
+static void read_under_stored_name(
+	const struct entry_reader *r, const json *entry, const json *item)
+{
+	const struct db *db = r->reader->db;
+	const char *given = json_name(item), *plain = attribute_unalias(given);
+	char buffer[ATTRIBUTE_NAME_MAX + 1];
+	const char *stored = db_stored_name(db, given, buffer);
+	struct err err = {""};
+
+	if (db_check_storable(db, given, &err) < 0) {
+		backup_problem(r->reader->backup, "%s", err.text);
+		return;
+	}
+	if (!text_eq(stored, given) && json_get(entry, stored)) {
+		restore_entry_note(
+			r, given, "is left out: the backup also has it under its other name");
+		return;
+	}
+	/* Without the name of the object, many nodes with this attribute have one note. */
+	if (!r->reader->config && attribute_find(plain) && !catalog_find(db_catalog(db), plain))
+		backup_note(r->reader->backup, "%s is stored, but no member's confluent lists it",
+			plain);
+	read_attribute(r, stored, item);
 }
 
 static void read_groups(const struct entry_reader *r, const json *list)
@@ -343,7 +374,7 @@ void restore_entry_read(struct restore_reader *reader, bool node, const char *na
 			backup_problem(reader->backup, "unknown attribute %s",
 				text_printable(attribute, strlen(attribute), shown));
 		} else {
-			read_attribute(&r, attribute, it);
+			read_under_stored_name(&r, entry, it);
 		}
 	}
 }

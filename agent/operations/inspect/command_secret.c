@@ -26,7 +26,7 @@
 #include "identity/identity.h"
 #include "member/member.h"
 #include "member/registry.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 #include "plan/plan.h"
 #include "trust/seal.h"
 
@@ -34,8 +34,9 @@
 static int secret_find(const struct db *db, const char *node, const char *name,
 	struct db_value *value, char **ret_key, struct err *err)
 {
-	char shown[TEXT_PRINTABLE_MAX];
+	char shown[TEXT_PRINTABLE_MAX], other[ATTRIBUTE_NAME_MAX + 1];
 	const struct attribute *attribute = attribute_find(name);
+	const char *stored;
 	uint32_t number;
 
 	if (!db_node_find(db, node, &number))
@@ -47,9 +48,10 @@ static int secret_find(const struct db *db, const char *node, const char *name,
 			attribute && attribute->kind == ATTRIBUTE_HASH
 				? ": only a hash of it is kept"
 				: "; readable secrets begin with secret. or custom.nodesecret.");
-	if (!db_node_value(db, number, name, value) || value->len == 0)
+	stored = db_effective_name(db, number, name, other);
+	if (!db_node_value(db, number, stored, value) || value->len == 0)
 		return err_set(err, -ENOENT, "%s has no %s", node, name);
-	*ret_key = db_value_key(db, number, name, value);
+	*ret_key = db_value_key(db, number, stored, value);
 	return 0;
 }
 

@@ -1,5 +1,6 @@
 agent_libagent_a_SOURCES += \
 	%D%/invalid_keys.c %D%/invalid_keys.h \
+	%D%/member_tables.c %D%/member_tables.h \
 	%D%/other_keys.c %D%/other_keys.h \
 	%D%/recovery.c %D%/recovery.h \
 	%D%/replica.c %D%/replica.h \

@@ -19,6 +19,7 @@
 #include "base/num.h"
 #include "base/text.h"
 #include "copy/invalid_keys.h"
+#include "copy/member_tables.h"
 #include "copy/other_keys.h"
 #include "copy/replica_disk.h"
 #include "copy/saved_cache.h"
@@ -40,6 +41,7 @@
 struct snapshot {
 	struct db *db;
 	struct other_keys *others;
+	unsigned outdated; /* for member_tables_update() */
 };
 
 static struct snapshot *snapshot_new(void)
@@ -89,6 +91,7 @@ static int snapshot_put(struct snapshot *snapshot, const struct store_kv *kv)
 	if (db_is_ours(kv->key, kv->key_len))
 		return db_put(snapshot->db, kv->key, kv->key_len, kv->value, kv->value_len,
 			kv->mod_revision, NULL);
+	snapshot->outdated |= member_tables_depend_on(kv->key, kv->key_len);
 	return other_keys_put(snapshot->others, kv) ? 0 : -ENOSPC;
 }
 
@@ -108,10 +111,19 @@ static int64_t snapshot_mod(const struct snapshot *snapshot, const char *key, si
 
 static void snapshot_delete(struct snapshot *snapshot, const char *key, size_t key_len)
 {
+	snapshot->outdated |= member_tables_depend_on(key, key_len);
 	if (db_is_ours(key, key_len))
 		db_delete(snapshot->db, key, key_len);
 	else
 		other_keys_delete(snapshot->others, key, key_len);
+}
+
+/* All changes up to this revision have been made. */
+static void snapshot_complete(struct snapshot *snapshot, int64_t revision)
+{
+	member_tables_update(snapshot->db, snapshot->others, snapshot->outdated);
+	snapshot->outdated = 0;
+	db_set_revision(snapshot->db, revision);
 }
 
 /* ---- logging invalid keys ---- */
@@ -305,7 +317,7 @@ static void replica_notify(struct replica *r)
 
 static void replica_replace(struct replica *r, struct snapshot *snapshot, int64_t revision)
 {
-	db_set_revision(snapshot->db, revision);
+	snapshot_complete(snapshot, revision);
 	snapshot_free_on(r->config.disk, r->live);
 	r->live = snapshot;
 	r->revision = revision;
@@ -606,7 +618,7 @@ void replica_batch(struct replica *r, int64_t revision)
 	r->events += r->batch_events;
 	r->progress += r->batch_events && replica_age(r) > 0;
 	r->revision = revision;
-	db_set_revision(r->live->db, revision);
+	snapshot_complete(r->live, revision);
 	if (invalid)
 		replica_invalid_log(&r->invalid, r->live->db, loop_now(r->config.loop));
 	mark = replica_make_mark(r);

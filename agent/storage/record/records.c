@@ -164,6 +164,7 @@ char *active_record_encode(const struct active_record *record)
 {
 	json *object = fields_write(json_new_object(), active_fields, record);
 
+	json_set_bool(object, ACTIVE_READS_NAMES, true);
 	if (*record->public_key)
 		json_set_str(object, "public", record->public_key);
 	return fields_print(object, RECORD_VALUE_MAX);

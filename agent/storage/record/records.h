@@ -50,6 +50,9 @@ int member_record_encode(const struct member_record *record, const struct bundle
 int member_record_decode(struct member_record *ret, const char *name, const char *value, size_t len,
 	const struct bundle *bundle, struct err *err) MUST_CHECK;
 
+/* The field by which a member announces that it reads attributes under confluent's names (model/db_catalog.h). */
+#define ACTIVE_READS_NAMES "reads_names"
+
 struct active_record {
 	char address[256];
 	int port; /* on which other members reach it; 0: that in its member_record, as release 0.1.0 has it */

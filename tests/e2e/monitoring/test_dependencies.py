@@ -85,11 +85,11 @@ def test_files_and_keys(two):
     mgt1, mgt2, _ = two
     world, bundle = mgt2.world, mgt2.path("cfg", "collective")
     os.rename(bundle, bundle + ".away")
-    world.etcd.put(world.key("groups/everything/locaton.u"), "1")
+    world.etcd.put(world.key("groups/everything/location..u"), "1")
     assert wait_finding(mgt1, "files", "mgt2")["text"].endswith(f"{bundle} is missing")
-    assert "/confluent/groups/everything/locaton.u: " in wait_finding(mgt1, "invalid_keys")["text"]
+    assert "/confluent/groups/everything/location..u: " in wait_finding(mgt1, "invalid_keys")["text"]
     os.rename(bundle + ".away", bundle)
-    assert mgt2.collective("etcdctl", "del", "/confluent/groups/everything/locaton.u").rc == 0
+    assert mgt2.collective("etcdctl", "del", "/confluent/groups/everything/location..u").rc == 0
     wait_no_finding(mgt1)
 
 

@@ -320,7 +320,7 @@ def test_what_is_no_file_is_not_waited_for(source, target, folder, name):
 
 def test_all_problems_are_told_and_nothing_is_written(target, folder):
     save(folder, {
-        "nodes": {"n1": {"groups": ["nogrp", "rack1"], "no.such": {"value": "1"}},
+        "nodes": {"n1": {"groups": ["nogrp", "rack1"], "no+such": {"value": "1"}},
                   "n/2": {}, "n3": [], "n4": {"groups": "rack1", "location.u": "3"},
                   "n5": {"location.u": {"value": [1]}, "console.method": {"value": "telnet"},
                          "secret.ipmikg": {"cryptvalue": "c2FsdA==!aXY=!Y3J5cHQ=!aG1hYw=="},
@@ -332,7 +332,7 @@ def test_all_problems_are_told_and_nothing_is_written(target, folder):
     lines = got.err.splitlines()
     assert lines[-1] == f"the backup has {len(lines) - 1} problems; nothing was written"
     for text in ("group rack1: a group with a noderange cannot have other attributes",
-                 '"n/2" is not a valid node name', "node n1: unknown attribute no.such",
+                 '"n/2" is not a valid node name', "node n1: unknown attribute no+such",
                  "node n1: there is no group nogrp", "node n1: cannot be added to group rack1",
                  "node n3: expected an object", "node n4: groups: expected a list, found a string",
                  "node n4: location.u: expected an object", "node n5: unknown attribute ../x",

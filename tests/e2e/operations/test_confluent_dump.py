@@ -148,7 +148,7 @@ def test_all_that_a_real_confluent_has_stored_is_taken(target, folder, dump):
     assert changes == sorted(recorded("changes.txt").splitlines())
     for node, name, clear in (("n1", "secret.ipmikg", "grün{n1}"), ("n2", "bmcpass", "of the group"),
                               ("n3", "custom.nodesecret.token", "in clear before 4.0"),
-                              ("sw_1", "custom.nodesecret.secret.former", "former")):
+                              ("sw_1", "secret.former", "former")):
         assert collective(target, "secret", "get", node, name).out == clear + "\n"
     stored = accounts(target, folder)
     assert {name: record["role"] for part in stored.values() for name, record in part.items()} == {
@@ -267,7 +267,7 @@ def test_what_no_value_can_hold_gets_a_note(target, folder):
         "users": {"old": {"role": None, "cryptpass": "AAAA!AAAA", "photo": "x" * 5000}, "a\nb": {}}})
     got = collective(target, "restore", folder, "--replace")
     assert [line.split(" (")[0] for line in notes_of(got)] == [
-        "group everything: noderange is not a known group attribute, and is stored as custom.noderange",
+        "group everything: noderange is not a valid group attribute, and is stored as custom.noderange",
         "node n1: info.note is left out: it is longer than 256 KiB",
         "node n1: custom.half is stored without its control characters",
         "node n1: net.bootable can't be an expression here, and is stored as its result",

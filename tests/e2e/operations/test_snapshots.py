@@ -153,7 +153,7 @@ def test_what_etcdctl_has_written_is_restored_as_it_was(single):
     fill(single)
     world = single.world
     world.etcd.put(world.key("nodes/n2/console.method"), "telnet")
-    world.etcd.put(world.key("nodes/n2/no.such"), "x")
+    world.etcd.put(world.key("nodes/n2/no+such"), "x")
     world.etcd.put(world.key("nodes/n2/id.index"), world.etcd.get(world.key("nodes/n3/id.index")).value)
     name = make(single)
     lose_all(single)

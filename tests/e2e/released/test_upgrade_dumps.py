@@ -10,6 +10,7 @@ from harness.member.config_dump import FILE, dump
 from harness.member.users import make_members  # noqa: F401 (a fixture)
 from harness.member.users import with_secrets
 from harness.releases import released
+from harness.releases.answers import FORMER
 
 RECORDED = released.load("dumps.json")
 
@@ -37,7 +38,8 @@ def test_a_dump(members, tmp_path, release):
     assert mgt1.run("nodelist deployment.apiarmed=once") == ""
     mgt1.run(*shlex.split(*restored["deploy"]))
     collective(mgt1, "dump", "--skipkeys", str(tmp_path / "new"))
-    assert comparable(json.dumps(with_secrets(mgt1, load(tmp_path / "new")))) == comparable(recorded["dump"]["main.json"])
+    written = json.dumps(with_secrets(mgt1, load(tmp_path / "new")))
+    assert comparable(written) == comparable(FORMER.sub("", recorded["dump"]["main.json"]))
     for name, value in recorded["secrets"]["n2"].items():
         assert collective(mgt1, "secret", "get", "n2", name).out == value
     remove_all(mgt1, tmp_path)
@@ -52,7 +54,7 @@ def test_a_configuration(members, tmp_path, release):
     mgt1.run("nodeattrib old1 type=server")
     collective(mgt1, "restore", folder, "--replace")
     collective(mgt1, "restore", folder, "--replace", "--dry-run")
-    assert comparable(dump(mgt1, tmp_path / "new")) == comparable(files[FILE])
+    assert comparable(dump(mgt1, tmp_path / "new")) == comparable(FORMER.sub("", files[FILE]))
     remove_all(mgt1, tmp_path)
 
 

@@ -23,7 +23,7 @@ from harness.member.wire import Session
 from harness.network.networks import Namespaces, Recorded
 from harness.network.second_network import add_campus, campus_address
 from harness.releases import released
-from harness.releases.answers import ask, bundle_format, check_answers, check_secrets, told
+from harness.releases.answers import FORMER, ask, bundle_format, check_answers, check_secrets, told
 from harness.releases.released_site import FOLDER, define_roles, folders_of, load, unpack
 
 
@@ -86,9 +86,10 @@ def check_changes(member, recorded):
     assert [entry for entry in recorded["changes"] if entry not in changes["history"]] == []
 
 
-def check_confluent_4(member, recorded):
-    """What an import from confluent 4 has brought."""
+def check_confluent_4(member, recorded, renamed=True):
+    """What an import from confluent 4 has brought. It gets confluent's names when all members run."""
     if "confluent_4" in recorded:
+        wait_until(lambda: bool(FORMER.search(told(member, "nodeattrib", "everything"))) != renamed, "their names")
         check_answers(member, recorded["confluent_4"])
         check_secrets(member, recorded["confluent_4"])
 
@@ -118,7 +119,11 @@ def check_config(member, text, tmp_path):
     collective(member, "restore", str(old.parent), "--merge")
     collective(member, "dump", str(new.parent), "--config")
     written, line = new.read_text("utf-8"), '            "_strict": {"value":null},\n'
-    assert (written if line in text else written.replace(line, "")) == text
+    if FORMER.search(text):
+        # Confluent's names sort differently.
+        assert json.loads(written) == json.loads(FORMER.sub("", text))
+    else:
+        assert (written if line in text else written.replace(line, "")) == text
 
 
 def check_shared_finding(reader, owner, status):
@@ -138,7 +143,7 @@ def test_the_copy_on_disk_answers_without_quorum(members, recorded):
     assert ask(mgt2, "nodelist")[2].startswith("Showing cached data")
     check_answers(mgt2, recorded, leave_out=["candidates", "history"])
     check_secrets(mgt2, recorded)
-    check_confluent_4(mgt2, recorded)
+    check_confluent_4(mgt2, recorded, renamed=False)
 
 
 @pytest.mark.takes(15)

@@ -428,7 +428,7 @@ def test_a_full_disk_is_reported_once_and_the_agent_goes_on(world):
 
 def test_invalid_keys_are_counted_reported_once_and_harmless(world):
     (mgt1,) = world.collective(1)
-    foreign = ["nodes/", "nodes/x", "nodes//groups", "nodes/-bad/groups", "nodes/n1/no.such.thing",
+    foreign = ["nodes/", "nodes/x", "nodes//groups", "nodes/-bad/groups", "nodes/n1/no+such.thing",
                "nodes/n1/location.rack/more", "groups/g1/", "groups/\x01/noderange"]
     world.etcd.put(world.key("nodes/n1/groups"), "")
     for key in foreign:
@@ -436,7 +436,7 @@ def test_invalid_keys_are_counted_reported_once_and_harmless(world):
     facts = at(mgt1, revision)
     assert facts["odd_keys"] == len(foreign), facts
     stored(mgt1, revision)
-    told = mgt1.text.count("nodes/n1/no.such.thing")
+    told = mgt1.text.count("nodes/n1/no+such.thing")
     assert told == 1, "each is told once"
     mgt1.restart()
     facts = at(mgt1, revision)

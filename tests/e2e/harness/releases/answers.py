@@ -1,11 +1,20 @@
 """Compares what an agent answers with what a release answered when its data were recorded."""
 
 import json
+import re
 
 from ..member.agent import run_command
 
 # Values with a line end were printed over several lines, of which one could look like another node's.
 LINES = ("first\nsecond", "first\\nsecond")
+# What release 0.9.0 put before the names that confluent 4 has added.
+FORMER = re.compile(r"custom\.(nodesecret\.(?=secret\.(admin|initial))|"
+                    r"(?=net\.(\w+\.)?lease_time|snmp\.authprotocol))")
+
+
+def renamed_lines(text):
+    """With confluent's names, which sort differently."""
+    return sorted(FORMER.sub("", text).splitlines())
 
 
 def ask(agent, *question):
@@ -33,6 +42,9 @@ def check_answers(agent, recorded, leave_out=()):
             # the newest is told last, and more has happened since
             entries = json.loads(told(agent, *question))["history"]
             assert all(entry in entries for entry in json.loads(out)["history"]), question
+        elif FORMER.search(out):
+            # The former names last until all members run.
+            assert renamed_lines(told(agent, *question)) == renamed_lines(out.replace(*LINES)), question
         else:
             assert told(agent, *question) == out.replace(*LINES), question
 

@@ -14,13 +14,21 @@ from .standin import Nodes
 VERSIONS = ("3.15.6", "4.0.0")
 ROLES = ("Administrator", "Operator", "Monitor", "Stub")
 MANAGER, CANDIDATES = "collective.manager", "collective.managercandidates"
+# The recording is older than the release, which also lists these attributes.
+RELEASED_WITH_4 = [{"net.lease_time": {"value": None}}, {"snmp.authprotocol": {"value": None}},
+                   *({f"secret.{name}": {"isset": False}} for name in (
+                       "adminuser", "adminpassword", "initialhardwaremanagementuser",
+                       "initialhardwaremanagementpassword"))]
 
 
 def recorded(version):
     """See tests/e2e/recorded/README."""
     path = E2E / "recorded" / f"confluent-{version}.json"
     with open(path, encoding="ascii") as f:
-        return json.load(f)
+        recording = json.load(f)
+    if version == "4.0.0":
+        recording["socket"]["attributes"] += RELEASED_WITH_4
+    return recording
 
 
 def replaced(value, words):

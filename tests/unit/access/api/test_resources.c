@@ -108,7 +108,7 @@ START_TEST(all_names_every_known_attribute_once_in_order)
 		last = frame;
 		n++;
 	}
-	ck_assert_uint_eq(n, 78);
+	ck_assert_uint_eq(n, 84);
 	fake_stop(&c);
 }
 END_TEST
@@ -501,7 +501,7 @@ START_TEST(a_slow_reader_does_not_delay_other_clients)
 			break;
 		n++;
 	}
-	ck_assert_uint_eq(n, (NODES - 1) * 78);
+	ck_assert_uint_eq(n, (NODES - 1) * 84);
 	client_close(&quick);
 	fake_stop(&slow);
 }

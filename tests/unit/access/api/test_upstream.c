@@ -35,7 +35,7 @@ START_TEST(a_change_is_answered_with_the_whole_listing)
 		if (n == 0)
 			ck_assert_ptr_nonnull(strstr(frame, "\"_warnings\":["));
 	}
-	ck_assert_uint_eq(n, 1 + 78);
+	ck_assert_uint_eq(n, 1 + 84);
 	fake_stop(&c);
 }
 END_TEST

@@ -14,7 +14,7 @@
 #include "bridge/message.h"
 #include "bridge/status.h"
 #include "hardware/supply.h"
-#include "model/db.h"
+#include "model/db_catalog.h"
 #include "model/placeholders.h"
 #include "tests/lib/suite.h"
 
@@ -450,6 +450,30 @@ START_TEST(a_member_that_stops_leaves_a_boot_only_to_another_candidate)
 }
 END_TEST
 
+START_TEST(confluent_gets_its_own_names_and_types)
+{
+	static const char table[] = "future.on boolean\nfuture.text any\n";
+	struct catalog *catalog = catalog_new();
+
+	has_key = true;
+	write_key("groups/everything/net.lease_time", "1");
+	write_key("groups/everything/custom.nodesecret.secret.adminuser", "sealed:1:AAAA");
+	write_key("nodes/n1/custom.net.lease_time", "2");
+	write_key("nodes/n1/custom.location.u", "True");
+	write_key("nodes/n1/future.on", "true");
+	write_key("nodes/n1/future.text", "True");
+	write_key("nodes/n1/future.unlisted", "False");
+	send_all();
+	catalog_add(catalog, table, strlen(table));
+	db_set_catalog(db, catalog);
+	send_all();
+	ck_assert_str_eq(strstr(entry_of("n1"), "\"custom."),
+		"\"custom.location.u\":{\"value\":\"True\"},\"net.lease_time\":{\"value\":\"2\"},"
+		"\"secret.adminuser\":{\"value\":\"opened\"},\"future.on\":{\"value\":true},"
+		"\"future.text\":{\"value\":\"True\"},\"future.unlisted\":{\"value\":false}}");
+}
+END_TEST
+
 static Suite *make_suite(void)
 {
 	Suite *suite = suite_create("follow/view");
@@ -465,6 +489,7 @@ static Suite *make_suite(void)
 	tcase_add_test(tcase, only_changed_groups_are_sent);
 	tcase_add_test(tcase, a_request_waits_only_for_its_node);
 	tcase_add_test(tcase, a_secret_follows_when_it_can_be_opened);
+	tcase_add_test(tcase, confluent_gets_its_own_names_and_types);
 	tcase_add_loop_test(tcase, a_node_has_the_verdict_in_the_place_of_its_candidates, 0,
 		ARRAY_SIZE(verdicts));
 	tcase_add_loop_test(

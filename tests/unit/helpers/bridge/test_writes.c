@@ -8,6 +8,7 @@
 #include "bridge/pack.h"
 #include "bridge/translate.h"
 #include "expression/attribute.h"
+#include "model/db_catalog.h"
 #include "tests/unit/access/api/fake_database.h"
 #include "wire/frame.h"
 
@@ -79,8 +80,7 @@ static const struct {
 		"nodes/n1/deployment.lock", NULL},
 	{"clear_group_attributes", "'rack1',['location.room']", "groups/rack1/location.room", NULL},
 	/* this confluent knows future.level, but no location.rak */
-	{"set_node_attributes", "{'n1':{'future.level':'3'}},false", "nodes/n1/custom.future.level",
-		"3"},
+	{"set_node_attributes", "{'n1':{'future.level':'3'}},false", "nodes/n1/future.level", "3"},
 	{NODE_SET("location.rak", "'3'"), NULL, "did you mean location.rack?"},
 	/* a secret is never altered */
 	{NODE_SET("secret.ipmikg", "'a~'"), NULL, "control character"},
@@ -93,8 +93,11 @@ static struct mirror *mirror;
 static void set_up(void)
 {
 	json *known = json_new_object();
+	struct catalog *catalog = catalog_new();
 
 	fake_start(&client);
+	catalog_add(catalog, "future.level", strlen("future.level"));
+	db_set_catalog(fake.member.db, catalog);
 	mirror = mirror_new("mgt1", "", &(struct hash_key){1, 2});
 	json_set_null(known, "future.level");
 	mirror_adapt(mirror, known, false);
@@ -211,23 +214,28 @@ START_TEST(a_command_is_still_checked_and_an_older_bridge_can_write_null)
 }
 END_TEST
 
-START_TEST(confluent_gets_an_attribute_that_only_it_knows_under_its_own_name)
+START_TEST(confluent_gets_only_the_attributes_that_it_lists)
 {
 	static const char n1[] =
-		"{\"custom.future.level\":{\"value\":\"True\"},\"custom.x\":{\"value\":\"1\"}}";
+		"{\"future.level\":{\"value\":\"1\"},\"secret.later\":{\"value\":\"2\"},"
+		"\"custom.future.level\":{\"value\":\"3\"}}";
 	CLEANUP(buf_done) struct buf text = BUF_INIT(4096);
 	json *next;
 
 	ck_assert_int_eq(mirror_put(mirror, MIRROR_NODES, "n1", n1, 0), 0);
 	mirror_complete(mirror, 1);
+	/* The confluent that loads may be another version than the one that has listed them. */
+	ck_assert_int_eq(mirror_load(mirror, false, &text), 0);
+	ck_assert_msg(!strstr(buf_cstr(&text), "\"future.level"), "%s", buf_cstr(&text));
 	while ((next = mirror_next(mirror, 0))) {
 		ck_assert_int_eq(json_print(next, &text), 0);
 		json_free(next);
 		mirror_done(mirror, true);
 	}
-	ck_assert_msg(strstr(buf_cstr(&text), "\"future.level\":{\"value\":true}") &&
-			      strstr(buf_cstr(&text), "\"custom.x\"") &&
-			      !strstr(buf_cstr(&text), "custom.future"),
+	ck_assert_msg(
+		strstr(buf_cstr(&text), "\"future.level\":{\"value\":\"1\"}") &&
+			strstr(buf_cstr(&text), "\"custom.future.level\":{\"value\":\"3\"}") &&
+			!strstr(buf_cstr(&text), "later"),
 		"%s", buf_cstr(&text));
 }
 END_TEST
@@ -242,7 +250,7 @@ static Suite *make_suite(void)
 		ARRAY_SIZE(cases));
 	tcase_add_loop_test(tc, a_report_that_is_too_long_is_cut_off, 0, 2);
 	tcase_add_test(tc, a_command_is_still_checked_and_an_older_bridge_can_write_null);
-	tcase_add_test(tc, confluent_gets_an_attribute_that_only_it_knows_under_its_own_name);
+	tcase_add_test(tc, confluent_gets_only_the_attributes_that_it_lists);
 	suite_add_tcase(suite, tc);
 	return suite;
 }

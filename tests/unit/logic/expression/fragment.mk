@@ -1,4 +1,4 @@
-UNIT_TESTS += %D%/test_attribute %D%/test_expression %D%/test_expression_parts
+UNIT_TESTS += %D%/test_attribute %D%/test_catalog %D%/test_expression %D%/test_expression_parts
 EXTRA_DIST += %D%/cases.tsv
 
 # The list in nodeattributes(5) is made from the catalogue; test_attribute tells when it is old.

@@ -35,12 +35,12 @@ START_TEST(the_table_is_in_order_and_finds_each_of_its_rows)
 					      strncmp(row->name, "custom.nodesecret.", 18) == 0),
 			"%s", row->name);
 	}
-	ck_assert_uint_eq(n, 83);
+	ck_assert_uint_eq(n, 89);
 }
 END_TEST
 
 static const struct {
-	const char *name, *row; /* NULL: unknown */
+	const char *name, *row; /* NULL: it can't be stored */
 } lookups[] = {
 	{"location.u", "location.u"},
 	{"net.eth0.switch", "net.switch"},
@@ -48,11 +48,15 @@ static const struct {
 	{"net.eth-0.ipv4_method", "net.ipv4_method"},
 	{"net.0.switch", "net.switch"},
 	{"power.a.pdu", "power.pdu"},
-	{"net.eth0.nosuch", NULL},
-	{"net.eth0", NULL},
-	{"net", NULL},
-	{"location.a.u", NULL},
-	{"secret.a.ipmikg", NULL},
+	{"net.eth0.nosuch", "*"},
+	{"net.eth0", "*"},
+	{"net", "*"},
+	{"location.a.u", "*"},
+	{"secret.a.ipmikg", "secret.*"},
+	{"crypted.a", "crypted.*"},
+	{"Secret.a", NULL},
+	{"secret.IpmiKg", NULL},
+	{"BmcPass", NULL},
 	{"custom.x", "custom.*"},
 	{"custom.class", "custom.*"},
 	{"custom.nodesecret.x", "custom.nodesecret.*"},
@@ -65,14 +69,14 @@ static const struct {
 	{"custom.*", NULL},
 	{"custom.nodesecret.*", NULL},
 	{"custom.a b", NULL},
-	{"custom", NULL},
+	{"custom", "*"},
 	{"bmc", NULL},
 	{"type", "type"},
 	{"", NULL},
 	{".", NULL},
 	{"location..u", NULL},
 	{".location.u", NULL},
-	{"Location.u", NULL},
+	{"Location.u", "*"},
 };
 
 START_TEST(names_find_their_row)

@@ -49,7 +49,7 @@ static int look_up(const char *name, struct buf *out, struct err *err, void *arg
 	int rc;
 
 	name = attribute_unalias(name);
-	if (!attribute)
+	if (!attribute_is_built_in(name))
 		return -ENOENT;
 	for (size_t i = 0; i < w->count; i++) {
 		if (strcmp(w->name[i], name) != 0 || attribute_hidden(attribute))

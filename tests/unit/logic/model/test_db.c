@@ -191,11 +191,9 @@ static const struct {
 		"nodes/n#/info.note: \"n#\" is not a valid node name (letters, digits, '-', '_' "
 		"and '.', no '-' or '.' first, at most 255 characters)"},
 	{"nodes/n1/a/b", "x",
-		"nodes/n1/a/b: unknown attribute a/b (nodeattributes(5) lists them; any name that "
-		"begins with custom. may be used)"},
+		"nodes/n1/a/b: a/b is not a valid attribute name (see nodeattributes(5))"},
 	{"nodes/n1/nosuch\x1b", "x",
-		"nodes/n1/nosuch?: unknown attribute nosuch? (nodeattributes(5) lists them; any "
-		"name that begins with custom. may be used)"},
+		"nodes/n1/nosuch?: nosuch? is not a valid attribute name (see nodeattributes(5))"},
 	{"nodes/n1/noderange", "x", "nodes/n1/noderange: a node has no attribute noderange"},
 	{"nodes/n1/nodes", "x", "nodes/n1/nodes: a node has no attribute nodes"},
 	{"groups/g/groups", "x", "groups/g/groups: a group has no attribute groups"},

@@ -475,17 +475,17 @@ START_TEST(the_raw_keys_of_an_object_are_listed)
 
 	test_put(db, "nodes/n1/groups", "a#");
 	test_put(db, "nodes/n1/info.note", "x");
-	test_put(db, "nodes/n1/nosuch", "x");
-	test_put(db, "nodes/n12/nosuch", "x");
+	test_put(db, "nodes/n1/no+such", "x");
+	test_put(db, "nodes/n12/no+such", "x");
 	test_put(db, "nodes/n1", "x");
 	test_put(db, "groups/n1/info.note", "x");
 	db_each_key(db, "nodes/n1/", list_key, &list);
-	ck_assert_str_eq(buf_cstr(&list), "nodes/n1/groups! nodes/n1/info.note nodes/n1/nosuch! ");
+	ck_assert_str_eq(buf_cstr(&list), "nodes/n1/groups! nodes/n1/info.note nodes/n1/no+such! ");
 	buf_reset(&list);
 	db_each_key(db, "groups/n1/", list_key, &list);
 	ck_assert_str_eq(buf_cstr(&list), "groups/n1/info.note! ");
 	buf_reset(&list);
-	test_drop(db, "nodes/n12/nosuch");
+	test_drop(db, "nodes/n12/no+such");
 	db_each_key(db, "nodes/n12/", list_key, &list);
 	ck_assert_str_eq(buf_cstr(&list), "");
 }

@@ -173,7 +173,7 @@ static void furnish_others(struct world *w, struct member *m)
 	set_node(w, m, "n1", "location.row", PLAN_TYPED, "old");
 	w->next_index = 7;
 	make_nodes(w, m, "n9", "g9");
-	world_put(w, "nodes/n1/no.such", "odd");
+	world_put(w, "nodes/n1/no+such", "odd");
 	member_see(m, w, w->revision);
 }
 
@@ -343,7 +343,7 @@ START_TEST(all_problems_are_reported)
 	backup_join(b, "everything");
 	backup_join(b, "everything");
 	backup_join(b, "not/a/name");
-	value(b, "no.such", "1");
+	value(b, "no+such", "1");
 	value(b, "bmc", "x");
 	value(b, "hardwaremanagement.manager", "x");
 	value(b, "console.method", "telnet");
@@ -369,7 +369,7 @@ START_TEST(all_problems_are_reported)
 		"group everything: the name appears twice\n"
 		"group a: listed after everything, but names must be sorted bytewise\n"
 		"node n1: \"not/a/name\" is not a valid group name" NAME_RULE "\n"
-		"node n1: unknown attribute no.such\n"
+		"node n1: unknown attribute no+such\n"
 		"node n1: a node has no attribute noderange\n"
 		"node n1: groups is a list, not a value\n"
 		"node n1: id.index is not a number from 1 to 1000000000000\n"

@@ -77,7 +77,7 @@ START_TEST(stray_keys_are_deleted_when_a_node_is_created)
 	CLEANUP(freep) char *below = NULL;
 
 	world_put(&w, "nodes/n1/location.u", "3");
-	world_put(&w, "nodes/n1/nosuch", "3");
+	world_put(&w, "nodes/n1/no+such", "3");
 	world_put(&w, "nodes/n1/id.index", "77");
 	member_see(&m, &w, w.revision);
 	make_nodes(&w, &m, "n1", NULL);
@@ -319,7 +319,7 @@ START_TEST(a_deleted_node_leaves_no_keys)
 	struct plan *plan;
 
 	furnish_nodes(&w, &m);
-	world_put(&w, "nodes/n2/nosuch", "x");
+	world_put(&w, "nodes/n2/no+such", "x");
 	member_see(&m, &w, w.revision);
 	ck_assert_int_eq(plan_new_node_delete(&plan, m.db, NULL, "n1-n3", NULL), 0);
 	world_delete(&w, "nodes/n3/groups");
@@ -379,13 +379,13 @@ START_TEST(a_node_with_keys_that_cant_be_used_is_not_renamed)
 	struct plan *plan;
 
 	furnish_nodes(&w, &m);
-	world_put(&w, "nodes/n1/nosuch", "7");
+	world_put(&w, "nodes/n1/no+such", "7");
 	member_see(&m, &w, w.revision);
 	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "n1", "m1", NULL), 0);
 	world_run(&w, &m, plan);
 	plan_outcome(plan, &outcome);
 	ck_assert_str_eq(outcome.why,
-		"the key nodes/n1/nosuch can't be used and would be lost: delete it first");
+		"the key nodes/n1/no+such can't be used and would be lost: delete it first");
 	plan_free(plan);
 }
 END_TEST

@@ -423,15 +423,15 @@ START_TEST(invalid_keys_are_logged_once_and_few_at_a_time)
 	event(PREFIX "nodes/n7/groups", "", 11);
 	replica_batch(replica, 11);
 	ck_assert_uint_eq(said.complaints, 0);
-	event(PREFIX "nodes/n7/no.such.thing", "r", 12);
+	event(PREFIX "nodes/n7/no+such.thing", "r", 12);
 	replica_batch(replica, 12);
 	ck_assert_uint_eq(said.complaints, 1);
-	ck_assert_ptr_nonnull(strstr(said.complaint, "nodes/n7/no.such.thing"));
+	ck_assert_ptr_nonnull(strstr(said.complaint, "nodes/n7/no+such.thing"));
 	event(PREFIX "nodes/n7/groups", "g", 13);
 	replica_batch(replica, 13);
 	ck_assert_uint_eq(said.complaints, 1);
 	for (int i = 0; i < 300; i++) {
-		snprintf(key, sizeof(key), PREFIX "nodes/n7/no.such.thing%d", i);
+		snprintf(key, sizeof(key), PREFIX "nodes/n7/no+such.thing%d", i);
 		event(key, "x", 14 + i);
 		replica_batch(replica, 14 + i);
 	}
