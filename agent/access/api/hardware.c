@@ -92,9 +92,9 @@ static const char *const listings[] = {"boot", "configuration",
 	"configuration/management_controller/certificate",
 	"configuration/management_controller/extended", "configuration/management_controller/ntp",
 	"configuration/storage", "configuration/system", "console", "events", "events/hardware",
-	"health", "inventory", "inventory/firmware", "inventory/firmware/updates",
-	"inventory/hardware", "media", "power", "power/inlets", "sensors", "sensors/hardware",
-	"sensors/hardware/normalized", "shell", "support", NULL};
+	"health", "inventory", "inventory/firmware", "inventory/firmware/redfish",
+	"inventory/firmware/updates", "inventory/hardware", "media", "power", "power/inlets",
+	"sensors", "sensors/hardware", "sensors/hardware/normalized", "shell", "support", NULL};
 
 /* Beside those of BMCs, the values of hardwaremanagement.method that confluent serves only at the node's manager. */
 static const char *const managed_methods[] = {

@@ -99,6 +99,9 @@ API = {
     "controls of a console": Table(
         lambda: compared_with(definitions(module("sockapi"))["term_interact"], "data['operation']"),
         strings_of("agent/access/api/conn.c", "controls[] =")),
+    "selectors for one discovered device": Table(
+        lambda: strings(assigned(module("discovery/core"), "single_selectors")),
+        lambda: [text.rstrip("/") for text in c_strings("cli/members/all_path.c", "all_path_parse(")]),
     "greetings": Table(
         lambda: [text for text in strings(module("sockapi")) if text.startswith("Confluent --")],
         strings_of("agent/lib/wire/envelope.h")),
@@ -267,6 +270,10 @@ DATABASE = {
     "valid values": Table(
         their_values, lambda: [f"{name}={value}" for name, row in our_attributes().items() for value in row["values"]],
         UNRELEASED),
+    "properties of attributes": Table(
+        lambda: [name for row in their_attributes().values() for name in row],
+        strings_of("agent/logic/expression/catalog_source.c"),
+        {"the product has its own texts": "description", "version 3 misspells it, and so ignores it": "valid_values"}),
     "types of attributes": Table(
         lambda: [f"{name}: {ast.unparse(row['type'])}" for name, row in their_attributes().items() if "type" in row],
         our_types),
@@ -296,18 +303,16 @@ DATABASE = {
 
 def their_user_fields():
     """Confluent has no list of them. These are the names that it documents, sets, stores and restores."""
-    functions = definitions(module(CONFIG))
     found = list(items(assigned(module("config/attributes"), "user")))
     for tree in package().body:
         constants = {ast.unparse(node.targets[0]): node.value for node in tree.body if isinstance(node, ast.Assign)}
         changes = [call.args[-1] for call in calls(tree, "set_user") if call.args]
         keys = [key for change in changes if isinstance(change, ast.Dict) for key in change.keys]
         found += strings(*(constants.get(ast.unparse(key), key) for key in keys))
-    for node in of_kind(functions["_true_set_user"], ast.Subscript):
+    for node in of_kind(definitions(module(CONFIG))["_true_set_user"], ast.Subscript):
         found += strings(node.slice) if ast.unparse(node.value) == "user" else []
-    for node in of_kind(functions["_load_from_json"], ast.For):
-        found += strings(node.iter) if "cryptpass" in strings(node.iter) else []
-    return shortened(found, c_strings(ACCOUNT_RULES + ".c", "bool account_attribute_is_secret("))
+    restored, = (strings(node.iter) for node in of_kind(module(CONFIG), ast.For) if "cryptpass" in strings(node.iter))
+    return shortened(found + restored, c_strings(ACCOUNT_RULES + ".c", "bool account_attribute_is_secret("))
 
 
 def our_user_fields():
@@ -335,7 +340,8 @@ def test_the_built_in_roles_have_exactly_the_rules_of_confluent():
     import yaml  # pylint: disable=import-outside-toplevel # it comes with confluent
     text, = c_strings("agent/access/accounts/roles.c", "builtin[] =")
     theirs = {section: literal(module("auth"), f"_{section}") for section in ("allowedbyrole", "deniedbyrole")}
-    assert rules(yaml.safe_load(text)) == rules(theirs)
+    differences = rules(yaml.safe_load(text)) ^ rules(theirs)
+    assert not differences, f"only one side has these rules: {', '.join(sorted(differences))}"
 
 
 # ---- the server ----
