@@ -359,6 +359,14 @@ static bool follow_starting(void *self)
 	return f->starting;
 }
 
+/* Only a unit that asks for more than the usual time overrides hardware.delay. */
+static usec_t follow_watchdog(void *self)
+{
+	const struct permit_facts *facts = &((const struct follow *)self)->facts;
+
+	return facts->bridge.needs_watchdog && facts->watchdog > PERMIT_HANG ? facts->watchdog : 0;
+}
+
 static bool follow_consoles_closed(void *self)
 {
 	const struct follow *f = self;
@@ -1111,6 +1119,7 @@ struct supply follow_supply(const struct supply_config *supply, void *arg)
 		.trouble = follow_trouble,
 		.starting = follow_starting,
 		.consoles_closed = follow_consoles_closed,
+		.watchdog = follow_watchdog,
 		.warning = follow_warning,
 		.free = follow_free,
 		.self = f,

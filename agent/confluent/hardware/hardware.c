@@ -352,6 +352,8 @@ static struct outage_inspection hardware_on_inspect(void *arg)
 	hardware->troubled = trouble != NULL;
 	found.starting =
 		hardware->supply.starting && hardware->supply.starting(hardware->supply.self);
+	if (hardware->supply.watchdog)
+		found.watchdog = hardware->supply.watchdog(hardware->supply.self);
 	/* the bridge knows more than the last probe */
 	found.error =
 		trouble && hardware->config.supply_new ? trouble : program_error(hardware->program);

@@ -203,6 +203,9 @@ static void outage_watch_on_work(void *arg)
 	const struct outage_inspection found = config->inspect(config->arg);
 	/* If a shared log disk is full, closing the consoles of all members would only add to the damage. */
 	const bool spared = found.impaired && !outage_watch_sees_sound_member(watch);
+	/* If no other member could take the nodes, a stall may last as long as it could without the agent. */
+	const usec_t stall =
+		found.watchdog && !outage_watch_sees_sound_member(watch) ? found.watchdog : 0;
 	const struct outage_facts facts = {
 		.set_up = found.set_up,
 		.works = !found.error,
@@ -212,7 +215,7 @@ static void outage_watch_on_work(void *arg)
 			guard_has_ended(config->guard) || (found.impaired && found.consoles_closed),
 		.paused = orders_pause(config->orders),
 		.spared = spared,
-		.delay = config->rt->conf->hardware.delay,
+		.delay = usec_max(config->rt->conf->hardware.delay, stall),
 	};
 	struct coord_fence fence;
 	bool current;

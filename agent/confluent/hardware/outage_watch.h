@@ -8,6 +8,8 @@
 
 #include "identity/runtime.h"
 
+#include "base/usec.h"
+
 struct guard_client;
 struct member;
 struct orders;
@@ -20,6 +22,7 @@ struct outage_inspection {
 	bool impaired;	      /* in spite of the error it runs, and its consoles can be used */
 	bool consoles_closed; /* it runs, and has confirmed that */
 	bool failing;	      /* it works, but nodes are better off with another member */
+	usec_t watchdog;      /* see struct supply */
 };
 
 struct outage_watch_config {

@@ -74,6 +74,8 @@ struct supply {
 	bool (*starting)(void *self);
 	/* True: the program has closed its consoles, though it may serve installers. NULL: only the guard can tell. */
 	bool (*consoles_closed)(void *self);
+	/* How long the running program may stall by its own unit. 0, or NULL: hardware.delay alone decides. */
+	usec_t (*watchdog)(void *self);
 	/* What the program lacks although it works; NULL: nothing. Unlike `info` it walks no nodes. */
 	const char *(*warning)(void *self);
 	/* The program keeps what it has. */

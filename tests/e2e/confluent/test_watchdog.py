@@ -57,6 +57,7 @@ exec "$@"
 @pytest.mark.takes(70)
 @since(4, why="it has no watchdog")
 def test_a_longer_watchdog_of_the_unit_is_followed(new_site):
+    """The delay is shorter, but no other member could take the node."""
     watchdog = HANG + 3 * KEEPALIVE
 
     def install_unit(server):
@@ -65,7 +66,7 @@ def test_a_longer_watchdog_of_the_unit_is_followed(new_site):
         server.agent.enter = [*server.agent.enter, "unshare", "--mount", "sh", "-euc", WITH_UNIT, "sh",
                               os.path.basename(server.group.path), f"[Service]\nWatchdogSec={watchdog}s"]
 
-    (server,) = new_site(confluent=followers(install_unit)).start(1).servers
+    (server,) = new_site(confluent=followers(install_unit), hardware={"delay": 15}).start(1).servers
     process = server.process("confluent")
     began = time.monotonic()
     with shipped.stalled("confluent", server):
