@@ -26,7 +26,7 @@
 /* How long a program that has just ended may take to start. */
 #define PROGRAM_START (8 * USEC_PER_SEC)
 
-/* A reason reaches another member only as text, also from release 0.8.0. So these words are protocol, and must not change. */
+/* A reason reaches another member only as text, also from the last release. So these words are protocol, and must not change. */
 #define PROGRAM_NOT_AS_USER "Forbidden" /* begins the reason if API_AS_USER is impossible */
 #define PROGRAM_NO_QUORUM   "no quorum" /* begins the refusal of a console */
 

@@ -378,7 +378,7 @@ static int work_add_account(struct work *w, const char *operation, json *paramet
 		json_wipe(parameters);
 		return err_set(w->err, -EINVAL, "a password must be UTF-8 text without NUL");
 	}
-	/* With a new passkey, 4.0 writes back the last challenge of 3.15 as raw bytes, and could not read it again. */
+	/* With a new passkey, 4.0.0 to 4.0.4 write back the last challenge of 3.15 as raw bytes, and could not read it again. */
 	if (challenge && strchr(challenge, PACK_SUBSTITUTE)) {
 		json *kept = json_clone(json_get(parameters, "authenticators"));
 
