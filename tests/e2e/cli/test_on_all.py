@@ -112,10 +112,20 @@ def test_a_device_that_one_member_has_assigned_is_not_unidentified(site, selecto
     site.run(f"nodedefine d{number} collective.manager={manager}")
     with on_all(site) as session:
         assert session.ask("update", device(number, selector), {"node": f"d{number}"}) == [{"assigned": f"d{number}"}]
-        for only, expected in (("state/unidentified", [other]), ("state/identified", []),
-                               ("state/discovered", [number]), (f"node/d{number}", [number])):
+        for only, expected in (("state/unidentified", [other]), ("state/identified", [number]),
+                               ("state/discovered", []), (f"node/d{number}", [number])):
             assert listed(session, selector.replace("/by-", f"/by-{only}/by-")) == expected, only
     assert assigners(site, number) == [manager]
+
+
+@pytest.mark.stand_in
+def test_a_discovered_device_has_no_other_state(stand_ins):
+    see(stand_ins, [], [1, 2], [])
+    stand_ins.servers[0].control("set_answer", "discovery/by-state/discovered/by-mac", items(mac(1, "-")))
+    stand_ins.servers[2].control("set_answer", "discovery/by-state/identified/by-mac", items(mac(1, "-")))
+    with on_all(stand_ins) as session:
+        assert [listed(session, f"/discovery/by-state/{state}/by-id/")
+                for state in ("unidentified", "identified", "discovered")] == [[2], [], [1]]
 
 
 @pytest.mark.stand_in
@@ -333,7 +343,7 @@ def test_the_unmodified_tool(site, tmp_path):
     assert nodediscover(site, "assign", "-n", "n3", "-e", mac(first)) == "Assigned: n3\n"
     assert nodediscover(site, "reassign", "-n", "n3") == "Assigned: n3\n"
     assert assigners(site, first) == ["mgt3"]
-    assert [nodediscover(site, "list", "-d", state).count(mac(first)) for state in ("unknown", "discovered")] == [0, 1]
+    assert [nodediscover(site, "list", "-d", state).count(mac(first)) for state in ("unknown", "identified")] == [0, 1]
     site.run("nodegroupdefine rack collective.managercandidates=mgt2")
     (tmp_path / "nodes.csv").write_text("node,groups,mac\n" + "".join(f"d{n},rack,{mac(n)}\n" for n in rest))
     assert nodediscover(site, "assign", "-i", str(tmp_path / "nodes.csv")).count("Discovered") == len(rest)

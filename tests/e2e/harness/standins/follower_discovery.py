@@ -28,8 +28,9 @@ def make_record(name, ident):
 
 
 def matches(record, filters):
+    """Only a BMC gets to the state "discovered"."""
     values = {"by-node": record["nodename"], "by-type": record["types"][0], "by-uuid": record["uuid"],
-              "by-state": "discovered" if record["nodename"] else "unidentified"}
+              "by-state": "identified" if record["nodename"] else "unidentified"}
     return all(values.get(selector) == value for selector, value in filters.items())
 
 
