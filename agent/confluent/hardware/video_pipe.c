@@ -112,7 +112,7 @@ void video_pipe_add_stream(struct video_pipe *pipe, struct link_stream *stream)
 
 struct video_pipe *video_pipe_new(struct loop *loop, video_pipe_fn *ended, void *arg)
 {
-	struct video_pipe *pipe = xmalloc(sizeof(*pipe));
+	struct video_pipe *pipe = xcalloc(1, sizeof(*pipe));
 
 	*pipe = (struct video_pipe){
 		.loop = loop,
