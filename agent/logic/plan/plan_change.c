@@ -176,8 +176,7 @@ static int plan_value_fill(
 	if (text_eq(value->name, DB_CANDIDATES) && strstr(text, MIRROR_UNSERVED))
 		return err_set(err, -EINVAL,
 			"Attribute %s: a value with '%s' is what confluent shows in the place of "
-			"the "
-			"candidates; leave it out, or name members",
+			"the candidates; leave it out, or name members",
 			value->name, MIRROR_UNSERVED);
 	if (how == PLAN_HASHED && attribute->kind != ATTRIBUTE_HASH)
 		return err_set(err, -EINVAL, "Attribute %s does not accept a hash", value->name);

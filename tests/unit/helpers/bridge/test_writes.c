@@ -73,6 +73,7 @@ static const struct {
 	{CANDIDATES("{'value':null}"), NULL},
 	{CANDIDATES("{'value':'n1@`not-served-by-this-member'}"), NULL},
 	{CANDIDATES("'n1@`not-served-at-the-moment'"), NULL},
+	{CANDIDATES("'n10@`not-served-by-this-member'"), NULL, "leave it out"},
 	{CANDIDATES("''"), ""},
 	{CANDIDATES("{'value':'mgt1'}"), "mgt1"},
 	{CANDIDATES("{'value':null,'expression':'mgt{n1}'}"), "mgt{n1}"},
