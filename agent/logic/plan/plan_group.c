@@ -20,6 +20,7 @@
 #include "model/keys.h"
 #include "noderange/noderange.h"
 #include "plan/plan_private.h"
+#include "plan/undo.h"
 
 static bool plan_group_on_attribute(
 	const char *name, const struct db_value *value UNUSED, void *arg)
@@ -415,7 +416,7 @@ int plan_new_group_set(struct plan **ret, const struct db *db, struct plan_piece
 int plan_new_group_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *group, const struct plan_change *changes, size_t n, struct err *err)
 {
-	static plan_make_fn *const make[] = {plan_note_hidden, plan_note_existing, NULL};
+	static plan_make_fn *const make[] = {plan_refuse_shared_name, plan_note_existing, NULL};
 	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 
@@ -634,12 +635,9 @@ static int plan_group_delete_rehearse(struct plan *plan, const struct db *db, st
 
 /* to: the new name; NULL: the group is deleted. */
 static int plan_group_delete_or_rename(struct plan **ret, const struct db *db,
-	struct plan_pieces *pieces, const char *group, const char *to, struct err *err)
+	struct plan_pieces *pieces, const char *group, const char *to, plan_make_fn *const *steps,
+	struct err *err)
 {
-	static plan_make_fn *const delete_steps[] = {plan_group_delete_rehearse,
-		plan_find_referrers, plan_note_referrers, plan_note_missing, NULL};
-	static plan_make_fn *const rename_steps[] = {plan_group_delete_rehearse,
-		plan_find_referrers, plan_note_referrers, plan_note_hidden, NULL};
 	const struct plan_kind *kind = to ? &group_rename_kind : &group_delete_kind;
 	struct plan *plan = plan_resume(pieces);
 	struct job *job;
@@ -653,7 +651,7 @@ static int plan_group_delete_or_rename(struct plan **ret, const struct db *db,
 	if (to && name_object_check(to, "group", err) < 0)
 		return plan_bad(err);
 	plan = plan_alloc(kind);
-	plan->make = to ? rename_steps : delete_steps;
+	plan->make = steps;
 	plan->about_group = true;
 	plan->group = xstrdup(group);
 	plan->to = xstrdup_null(to);
@@ -666,11 +664,26 @@ static int plan_group_delete_or_rename(struct plan **ret, const struct db *db,
 int plan_new_group_delete(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *group, struct err *err)
 {
-	return plan_group_delete_or_rename(ret, db, pieces, group, NULL, err);
+	static plan_make_fn *const steps[] = {plan_group_delete_rehearse, plan_find_referrers,
+		plan_note_referrers, plan_note_missing, NULL};
+
+	return plan_group_delete_or_rename(ret, db, pieces, group, NULL, steps, err);
 }
 
 int plan_new_group_rename(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *group, const char *to, struct err *err)
 {
-	return plan_group_delete_or_rename(ret, db, pieces, group, to, err);
+	static plan_make_fn *const steps[] = {plan_group_delete_rehearse, plan_refuse_shared_name,
+		plan_find_referrers, plan_note_referrers, NULL};
+
+	return plan_group_delete_or_rename(ret, db, pieces, group, to, steps, err);
+}
+
+int undo_plan_rename(
+	struct plan **ret, const struct db *db, const char *group, const char *to, struct err *err)
+{
+	static plan_make_fn *const steps[] = {
+		plan_group_delete_rehearse, plan_find_referrers, plan_note_referrers, NULL};
+
+	return plan_group_delete_or_rename(ret, db, NULL, group, to, steps, err);
 }

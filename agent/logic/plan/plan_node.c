@@ -493,9 +493,9 @@ static int plan_node_measure_names(struct plan *plan, const struct db *db, struc
 int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *names, bool one, const struct plan_change *changes, size_t n, struct err *err)
 {
-	static plan_make_fn *const make[] = {plan_node_add_new, plan_node_number_new,
-		plan_node_measure_names, plan_node_rehearse, plan_note_hidden, plan_note_existing,
-		NULL};
+	static plan_make_fn *const make[] = {plan_node_add_new, plan_refuse_shared_name,
+		plan_node_number_new, plan_node_measure_names, plan_node_rehearse,
+		plan_note_existing, NULL};
 	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 
@@ -678,8 +678,8 @@ int plan_new_node_rename(struct plan **ret, const struct db *db, struct plan_pie
 	const char *noderange, const char *to, struct err *err)
 {
 	static plan_make_fn *const make[] = {plan_node_make_names, plan_node_check_twice,
-		plan_node_check_taken, plan_find_referrers, plan_note_referrers, plan_note_hidden,
-		NULL};
+		plan_node_check_taken, plan_refuse_shared_name, plan_find_referrers,
+		plan_note_referrers, NULL};
 	CLEANUP(plan_freep) struct plan *plan = plan_resume(pieces);
 	int rc;
 

@@ -256,33 +256,25 @@ int plan_note_referrers(struct plan *plan, const struct db *db, struct err *err 
 
 /* ---- names of both a node and a group ---- */
 
-int plan_note_hidden(struct plan *plan, const struct db *db, struct err *err UNUSED)
+/* In a noderange such a name means only the node. A pair that an import has brought may still be defined again. */
+int plan_refuse_shared_name(struct plan *plan, const struct db *db, struct err *err)
 {
 	size_t end = plan_piece_end(plan, 1);
-	const struct plan_names *names = &plan->names;
-	CLEANUP(freep) char *list = NULL;
-	uint32_t other;
+	uint32_t number;
 
 	for (; plan->made < end; plan->made++) {
 		const struct job *job = &plan->jobs[plan->made];
 		const char *name = job->to ? job->to : job->object;
-		bool new = job->group || job->to || job->number >= 0;
 
-		if (!new || job->group != plan->about_group)
+		if (job->group != plan->about_group ||
+			!plan_find_object(db, job->group, name, &number) ||
+			plan_find_object(db, !job->group, name, &number))
 			continue;
-		if (plan_find_object(db, job->group, name, &other))
-			plan_names_add(&plan->names, name);
+		err_set(err, -EINVAL, "%s \"%s\" conflicts with an existing %s",
+			job->group ? "Group" : "Node", name, job->group ? "node" : "group");
+		return plan_bad(err);
 	}
-	if (plan->made < plan->n_jobs)
-		return -EAGAIN;
-	if (!names->n)
-		return 0;
-	list = plan_list_names(names);
-	plan_names_addf(&plan->notes,
-		"%s %s now both a node and a group: in noderanges, including candidate lists, the "
-		"name refers only to the node",
-		list, names->n == 1 ? "is" : "are each");
-	return 0;
+	return plan->made < plan->n_jobs ? -EAGAIN : 0;
 }
 
 /* ---- changes without an effect ---- */

@@ -317,8 +317,8 @@ plan_make_fn plan_find_referrers;
 plan_make_fn plan_note_referrers;
 /* If the requests give nodes a MAC address or UUID, the plan notes after the write which other nodes have it. */
 void plan_review_addresses(struct plan *plan, const struct db *db);
-/* Notes new names that are then those of both a node and a group. */
-plan_make_fn plan_note_hidden;
+/* Refuses a new name that would be that of both a node and a group, with confluent's words. */
+plan_make_fn plan_refuse_shared_name;
 /* Note that an object to be created exists already, or that a group to be deleted does not
  * exist. */
 plan_make_fn plan_note_existing;

@@ -28,6 +28,7 @@
 #include "plan/comeback.h"
 
 struct db;
+struct err;
 struct plan;
 struct undo;
 
@@ -76,6 +77,9 @@ struct plan *plan_new_undo(struct undo *undo);
 /* Returns the groups that have to get their former names, one by one; begin with *at = 0. False: there are no more. */
 bool undo_next_rename(
 	const struct undo *undo, size_t *at, const char **ret_from, const char **ret_to);
+/* Plans such a rename. Unlike a command, it may give the group a name that a node has, too. */
+int undo_plan_rename(struct plan **ret, const struct db *db, const char *group, const char *to,
+	struct err *err) MUST_CHECK;
 
 /* These tell of the check, or of the plan once that has run. */
 size_t undo_count(const struct undo *undo, bool node, enum undo_action action);

@@ -262,7 +262,7 @@ static void undo_write_next(struct command *cmd)
 		undo_write(cmd, plan);
 	else if (!undo_next_rename(u->undo, &u->renamed, &from, &to))
 		undo_finish(cmd);
-	else if (!db || plan_new_group_rename(&plan, db, NULL, from, to, &err) < 0)
+	else if (!db || undo_plan_rename(&plan, db, from, to, &err) < 0)
 		undo_fail_midway(cmd, err.text);
 	else
 		undo_write(cmd, plan);

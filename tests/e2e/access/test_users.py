@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import json
 import os
 from concurrent.futures import ThreadPoolExecutor
 
@@ -192,6 +193,23 @@ def test_an_import_takes_what_confluent_has_stored_unchecked(members, tmp_path):
         "type: gpu", "hardwaremanagement.method: ourpdu", "net.a.ipv4_method: auto"]
     content = stored(mgt1)
     assert node.items() <= content["nodes"]["n1"].items() and group.items() <= content["nodegroups"]["g"].items()
+
+
+def test_a_node_and_a_group_of_one_name_are_imported_and_come_back(members, tmp_path):
+    def undo():
+        last = json.loads(collective(mgt1, "history", "--changes", "--json").out)["history"][-1]
+        collective(mgt1, "undo", last["revision"], "--yes")
+
+    mgt1, folder = members[0], str(tmp_path / "dump")
+    save(folder, {"nodes": {"login": {}}, "nodegroups": {"login": {}}})
+    collective(mgt1, "restore", folder)
+    mgt1.run("nodedefine login location.u=1")
+    before = stored(mgt1)
+    assert "login" in before["nodes"] and "login" in before["nodegroups"]
+    for line in ("nodegrouprename login logins", "noderename login login1"):
+        mgt1.run(line)
+        undo()
+        assert stored(mgt1) == before
 
 
 def test_a_backup_for_confluent_has_its_master_key_and_its_form_of_secrets(members, tmp_path):

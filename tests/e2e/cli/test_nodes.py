@@ -186,9 +186,7 @@ def test_names_that_stand_for_nothing_are_told(clean, mgt1):
         "(did you mean mgt2?)\n"))
     mgt1("nodeattrib n1 collective.manager=mgt22", "n1: mgt22\n", err=(
         "Warning: collective.manager: mgt22 is not a member of the collective (did you mean mgt2?)\n"))
-    mgt1("nodedefine servers", "servers: created\n", err=(
-        "Warning: servers is now both a node and a group: in noderanges, including candidate lists, the name "
-        "refers only to the node\n"))
+    mgt1("nodedefine servers", rc=1, err='Bad Request - Node "servers" conflicts with an existing group\n')
     mgt1("nodegroupremove all", "all: deleted\n")
     mgt1("nodeattrib n1 location.uu=5", rc=144, err=(
         "Error: Bad Request - location.uu attribute on node n1 is invalid (did you mean location.u?)\n"))

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -213,25 +214,26 @@ START_TEST(two_nodes_with_one_address_are_noted)
 }
 END_TEST
 
-START_TEST(a_name_of_a_node_and_a_group_is_noted)
+START_TEST(a_name_of_a_node_and_a_group_is_refused)
 {
-	static const char told[] = "service is now both a node and a group: in noderanges, "
-				   "including candidate lists, the name refers only to the node\n";
+	static const char node[] =
+		"Bad Request - Node \"service\" conflicts with an existing group";
+	static const char group[] = "Bad Request - Group \"n5\" conflicts with an existing node";
 	WORLD(w, m);
 	struct plan *plan;
+	struct err err;
 
 	furnish(&w, &m);
 	ck_assert_int_eq(
-		plan_new_node_create(&plan, m.db, NULL, "service", false, NULL, 0, NULL), 0);
-	notes(plan, &m, told);
-	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "n5", "service", NULL), 0);
-	notes(plan, &m, told);
-	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "n5", NULL, 0, NULL), 0);
-	notes(plan, &m,
-		"n5 is now both a node and a group: in noderanges, including candidate lists, the "
-		"name refers only to the node\n");
-	ck_assert_int_eq(plan_new_node_create(&plan, m.db, NULL, "n6-n7", false, NULL, 0, NULL), 0);
-	notes(plan, &m, "");
+		plan_new_node_create(&plan, m.db, NULL, "n6,service", false, NULL, 0, &err),
+		-EINVAL);
+	ck_assert_str_eq(err.text, node);
+	ck_assert_int_eq(plan_new_node_rename(&plan, m.db, NULL, "n5", "service", &err), -EINVAL);
+	ck_assert_str_eq(err.text, node);
+	ck_assert_int_eq(plan_new_group_create(&plan, m.db, NULL, "n5", NULL, 0, &err), -EINVAL);
+	ck_assert_str_eq(err.text, group);
+	ck_assert_int_eq(plan_new_group_rename(&plan, m.db, NULL, "service", "n5", &err), -EINVAL);
+	ck_assert_str_eq(err.text, group);
 }
 END_TEST
 
@@ -353,7 +355,7 @@ static Suite *suite(void)
 	tcase_add_test(t, renamed_nodes_keep_their_references);
 	tcase_add_test(t, a_search_visits_only_what_has_changed_or_matches);
 	tcase_add_loop_test(t, two_nodes_with_one_address_are_noted, 0, ARRAY_SIZE(twins));
-	tcase_add_test(t, a_name_of_a_node_and_a_group_is_noted);
+	tcase_add_test(t, a_name_of_a_node_and_a_group_is_refused);
 	tcase_add_test(t, creating_existing_objects_is_noted);
 	tcase_add_test(t, a_pattern_without_a_match_is_noted);
 	tcase_add_loop_test(t, a_manager_that_is_no_member_is_noted, 0, ARRAY_SIZE(set));
