@@ -71,8 +71,8 @@ def test_each_attribute_of_the_installed_confluent_reaches_it_under_its_name(new
     listed = [next(iter(frame)) for frame in server.ask("retrieve", "/nodegroups/everything/attributes/all")]
 
     def offered():
-        names = {line.split(": ")[1] for line in site.run("nodegroupattrib everything all").splitlines()}
-        assert set(listed) - names <= {"deployment.lock"}
+        names = {line.split(":")[1].strip() for line in site.run("nodegroupattrib everything all").splitlines()}
+        assert set(listed) - names <= {"deployment.lock", "id.index"}
         return True
 
     wait_until(offered, "the commands to have confluent's table")

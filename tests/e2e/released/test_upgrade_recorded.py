@@ -120,8 +120,9 @@ def check_config(member, text, tmp_path):
     collective(member, "dump", str(new.parent), "--config")
     written, line = new.read_text("utf-8"), '            "_strict": {"value":null},\n'
     if FORMER.search(text):
-        # Confluent's names sort differently.
-        assert json.loads(written) == json.loads(FORMER.sub("", text))
+        # Confluent's names sort differently, and a value that commands take now needs no mark.
+        unmarked = re.sub(r'(?<="aes256"),"unedited":"\w+"', "", text)
+        assert json.loads(written) == json.loads(FORMER.sub("", unmarked))
     else:
         assert (written if line in text else written.replace(line, "")) == text
 
@@ -210,7 +211,7 @@ def test_a_reinstalled_server_is_rescued_from_the_snapshot(members, recorded, tm
     # candidates depend on who is active
     check_answers(server, recorded, leave_out=["candidates"])
     check_secrets(server, recorded)
-    check_confluent_4(server, recorded)
+    check_confluent_4(server, recorded, renamed=False)
     check_accounts(server, recorded, tmp_path)
 
 

@@ -16,6 +16,7 @@ from harness.base.wait import wait_until
 from harness.etcd.hosting import External
 from harness.member.agent import run_command
 from harness.releases import released
+from harness.releases.answers import without_later
 
 pytestmark = pytest.mark.slow
 
@@ -244,10 +245,7 @@ def test_scripts_get_the_same_answers(versions):
     different = []
     for line in COMMANDS:
         old, new = (version.command(line) for version in versions)
-        if line.endswith(" all"):
-            # The listing may have further attributes, which are not set.
-            kept = [one for one in new[1].splitlines(True) if one in old[1] or not one.endswith(":\n")]
-            new = new[0], "".join(kept), new[2]
+        new = new[0], without_later(new[1], old[1]), new[2]
         # what is said beside an answer may be more, and better; an error is where it was
         if old[:2] != new[:2] or bool(old[2]) > bool(new[2]):
             different.append((line, old, new))

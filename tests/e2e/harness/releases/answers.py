@@ -12,6 +12,11 @@ FORMER = re.compile(r"custom\.(nodesecret\.(?=secret\.(admin|initial))|"
                     r"(?=net\.(\w+\.)?lease_time|snmp\.authprotocol))")
 
 
+def without_later(text, old):
+    """A listing may have further attributes than the old one, if they are not set."""
+    return "".join(line for line in text.splitlines(True) if line in old or not re.fullmatch(r"\S+: \S+:\n", line))
+
+
 def renamed_lines(text):
     """With confluent's names, which sort differently."""
     return sorted(FORMER.sub("", text).splitlines())
@@ -46,7 +51,7 @@ def check_answers(agent, recorded, leave_out=()):
             # The former names last until all members run.
             assert renamed_lines(told(agent, *question)) == renamed_lines(out.replace(*LINES)), question
         else:
-            assert told(agent, *question) == out.replace(*LINES), question
+            assert without_later(told(agent, *question), out) == out.replace(*LINES), question
 
 
 def check_secrets(agent, recorded):

@@ -19,7 +19,7 @@
 static const char *const nodes[] = {"n1", "n2", "n3", "n10", "N1", "x-1"};
 static const char *const groups[] = {"g1", "g2", "g10", "everything"};
 static const char *const attributes[] = {
-	"custom.a", "custom.b", "collective.manager", "secret.ipmikg", "nosuch", "id.index"};
+	"custom.a", "custom.b", "collective.manager", "secret.ipmikg", "no+such", "id.index"};
 static const char *const values[] = {"", "va", "va", "vb", "m1", "{node}", "{custom.a}",
 	"x{custom.b}y", "{custom.a", "{{b}}", "\x01", "{collective.manager}", "sealed:1:00:AA",
 	"{secret.ipmikg}-", "7"};
@@ -128,7 +128,7 @@ static size_t model_groups(const struct model *m, const char *node, const char *
 static bool usable(const char *object, bool of_group, const char *name, const char *value)
 {
 	(void)object;
-	if (!value || strcmp(name, "nosuch") == 0)
+	if (!value || strcmp(name, "no+such") == 0)
 		return false;
 	if (strcmp(name, "id.index") == 0)
 		return !of_group && strcmp(value, "7") == 0;
