@@ -122,11 +122,11 @@ static struct catalog_row *catalog_insert_listed(
 /* A value is accepted if the built-in row or any table accepts it. */
 static void row_widen(struct attribute *row, const char *type, char *words)
 {
-	const char *word;
-
 	if (row->values == ATTRIBUTE_ANY)
 		return;
 	if (values_of_type(type) != ATTRIBUTE_ANY) {
+		const char *word;
+
 		while ((word = text_take_word(&words, " ")))
 			row_accept(row, word);
 	}
