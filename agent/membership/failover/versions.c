@@ -1,10 +1,11 @@
 #include "config.h"
 #include "failover/versions.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "copy/replica.h"
 #include "model/keys.h"
 #include "store/store.h"
@@ -14,16 +15,16 @@ static enum confluent_version version_in(const struct store_kv *kv)
 {
 	CLEANUP(json_freep) json *record = NULL;
 	const char *version;
-	long major;
 
 	if (!kv || json_parse(kv->value, kv->value_len, &record, NULL) < 0 ||
 		json_str(record, "confluent", &version, NULL) < 0)
 		return CONFLUENT_UNKNOWN;
-	/* Another program for hardware may report any word. */
-	major = strtol(version, NULL, 10);
-	if (major == 3)
+	if (text_starts(version, "3."))
 		return CONFLUENT_3;
-	return major >= 4 ? CONFLUENT_4_OR_LATER : CONFLUENT_UNKNOWN;
+	/* Another program for hardware may report any word. */
+	if (*version < '0' || *version > '9')
+		return CONFLUENT_UNKNOWN;
+	return strverscmp(version, "4") >= 0 ? CONFLUENT_4_OR_LATER : CONFLUENT_UNKNOWN;
 }
 
 enum confluent_version versions_of_member(const struct replica *replica, const char *member)
