@@ -176,6 +176,8 @@ HOOK = """#!/bin/sh
 def plain(agent, text):
     """Without what is another one each time."""
     text = text.replace(agent.world.folder, "HERE")
+    # The two leaders do not write their pulses at the same moments.
+    text = re.sub(r'(revision |"revision":")\d+', r"\1NUMBER", text)
     text = re.sub(r"\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(\.\d+)?", "TIME", text)
     return re.sub(r"\b\d+(\.\d+)?(ms|s|m|h)\b( \d+m?s)?", "SPAN", text)
 
