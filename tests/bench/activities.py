@@ -8,7 +8,6 @@ import itertools
 import json
 import os
 import pathlib
-import re
 import subprocess
 import sys
 import threading
@@ -17,13 +16,13 @@ from typing import Iterator, NamedTuple
 
 from clients import Failure, Node, expect_ok, https
 from comparison import GIVE_UP, Attempt
-from following import BMCS, Server, ask, power_works, run, start_bmcs
+from consoles import logged, wait_until_logged
+from following import BMCS, GATEWAY, Server, ask, power_works, run, start_bmcs
 from harness.base.paths import E2E
 from harness.base.wait import Timeout, wait_until
 from harness.confluent.real import at_debug_socket
-from harness.confluent.serial import Serial
 from harness.deployment.installer_kinds import ENTERPRISE_LINUX, IMAGE, KINDS
-from installing import GATEWAY, having
+from installing import having
 from rack_site import HEAD, RECOVERY, RackSite, listed
 from redfish import SlowBmc
 
@@ -49,18 +48,11 @@ class Cell(NamedTuple):
 
 
 class Hardware:
-    """The BMCs. Each console prints the time five times a second."""
+    """The BMCs."""
 
     def __init__(self, folder: str) -> None:
-        self.serial = Serial(Serial.listen(GATEWAY))
         self.redfish = SlowBmc(GATEWAY, f"{folder}/redfish")
-        self.addresses = start_bmcs(folder, f"{GATEWAY}:{self.serial.port}", len(CONSOLES))
-        threading.Thread(target=self.print_times, daemon=True).start()
-
-    def print_times(self) -> None:
-        while True:
-            self.serial.print(f"<{time.monotonic():.2f}>")
-            time.sleep(0.2)
+        self.addresses = start_bmcs(folder, len(CONSOLES))
 
 
 def add_operator(folder: str) -> None:
@@ -89,17 +81,7 @@ class BusySite(RackSite):
         super().restore()
         wait_until(lambda: power_works(self.head.socket, CONSOLES),
                    "power commands to work", deadline=RECOVERY, every=1)
-        self.wait_for_consoles(time.monotonic(), RECOVERY)
-
-    def logged(self, node: str) -> list[float]:
-        """Returns the times that any member has in its log of this console, also in a file that was rotated."""
-        paths = [path for pattern in (node, f"{node}.[0-9]*")
-                 for path in pathlib.Path(self.folder).glob(f"*/var/log/consoles/{pattern}")]
-        return sorted(float(text) for path in paths for text in re.findall(rb"<(\d+\.\d\d)>", path.read_bytes()))
-
-    def wait_for_consoles(self, moment: float, timeout: float) -> None:
-        wait_until(lambda: all(max(self.logged(node), default=0) > moment for node in CONSOLES),
-                   "all consoles to be logged", deadline=timeout, every=0.5)
+        wait_until_logged(self.folder, CONSOLES, time.monotonic(), RECOVERY)
 
 
 class Activity:
@@ -330,8 +312,8 @@ class Console(Activity):
 
     def result(self) -> Cell:
         with contextlib.suppress(Timeout):
-            self.site.wait_for_consoles(self.end, self.end + GIVE_UP - time.monotonic())
-        logs = [times for times in map(self.site.logged, CONSOLES) if times[-1] > self.end]
+            wait_until_logged(self.site.folder, CONSOLES, self.end, self.end + GIVE_UP - time.monotonic())
+        logs = [times for node in CONSOLES if (times := logged(self.site.folder, node))[-1] > self.end]
         gaps = [later - earlier for times in logs for earlier, later in zip(times, times[1:]) if later > self.began]
         silent = len(CONSOLES) - len(logs)
         return Cell(len(CONSOLES), {"not back": silent} if silent else {}, max(gaps, default=0))

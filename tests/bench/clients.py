@@ -19,10 +19,10 @@ import sys
 import time
 import uuid
 
-from following import NETWORK, plug, run
+from following import GATEWAY, NETWORK, plug, run
 from harness.deployment.installer_kinds import APICLIENT, CLORTHO, CURL, ENTERPRISE_LINUX, KEY_TIMEOUTS
 from harness.deployment.node_key import Handshake, Refused
-from installing import GATEWAY, HTTP_TIMEOUT, KEY_PAUSES, KEY_TIMEOUT, make_keys, node_address
+from installing import HTTP_TIMEOUT, KEY_PAUSES, KEY_TIMEOUT, make_keys, node_address
 from rack_site import CANDIDATES, CERTIFICATE, NODE_UUID, RECOVERY
 
 ETHERTYPE_IP = 0x0800

@@ -8,7 +8,8 @@ Three servers are network namespaces on a bridge. Everything runs in namespaces 
 Each member manages a third of the nodes. Of each third, eight nodes have a simulated BMC: the first, the last, and six
 between them. Thousands of simulators would take more processor time than all that is measured. Power *works* when
 the confluents of both other members list no node of the lost member any more, and after that one request at the socket
-that commands use has returned the power state of its eight nodes."""
+that commands use has returned the power state of its eight nodes. Their consoles are *logged* from the moment
+at which the last of the eight printed the first line that is in the log of another member."""
 
 import argparse
 import base64
@@ -24,12 +25,14 @@ import threading
 import time
 
 from common import cpu_seconds, header, row, spread
+from consoles import start_clock, wait_until_logged
 from harness.base.wait import Timeout, wait_until
 from harness.confluent.real import BMC_PASSWORD, BMC_USER, INSTALL, PLACES, Bmc
 from harness.member.wire import Session
 
 NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"
+GATEWAY = f"{NETWORK}.254"  # this program's address among the servers
 BMCS = 8  # for each member
 TIMEOUT = 300  # seconds, for anything
 
@@ -110,16 +113,18 @@ def prepare(folder, confluent, names=NAMES):
     write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in hosts.items()))
     # A bridge without an address takes that of a port, and is unreachable for half a minute when that port leaves.
     run("ip", "link", "add", "switch", "address", "02:00:00:00:00:01", "up", "type", "bridge")
+    run("ip", "address", "add", f"{GATEWAY}/24", "dev", "switch")
     for name, address in hosts.items():
         plug(name, address)
 
 
-def start_bmcs(folder, serial=None, count=BMCS * len(NAMES)):
-    """serial: ADDRESS:PORT of what is behind their consoles."""
+def start_bmcs(folder, count=BMCS * len(NAMES)):
+    """Returns their addresses. Their consoles print the time."""
+    serial = start_clock(GATEWAY)
     addresses = [f"{NETWORK}.{100 + number}" for number in range(count)]
     plug("bmcs", *addresses)
     for address in addresses:
-        Bmc(["ip", "netns", "exec", "bmcs"], f"{folder}/{address}", address, serial or f"{address}:9001")
+        Bmc(["ip", "netns", "exec", "bmcs"], f"{folder}/{address}", address, serial)
     return addresses
 
 
@@ -269,11 +274,11 @@ class Client(threading.Thread):
 
 
 class Site:
-    IDLE = 0.1  # of a processor, for all confluents together
+    IDLE = 0.3  # of a processor, for all confluents together; the consoles are never silent
 
     def __init__(self, kind, folder, nodes, bmcs):
         self.servers = [kind(name, folder) for name in NAMES]
-        self.bmcs, self.shares, self.samples = bmcs, {}, {}
+        self.folder, self.bmcs, self.shares, self.samples = folder, bmcs, {}, {}
         for number, name in enumerate(NAMES):
             first, last = nodes * number // len(NAMES) + 1, nodes * (number + 1) // len(NAMES)
             self.shares[name] = first, last
@@ -288,11 +293,13 @@ class Site:
                 ask(first.socket, "create", "/noderange/",
                     {"name": f"n{start}-n{min(start + 249, high)}", "groups": "compute", "collective.manager": name})
         for node, address in zip(sum(self.samples.values(), []), self.bmcs):
-            ask(first.socket, "update", f"/nodes/{node}/attributes/current", {"hardwaremanagement.manager": address})
+            ask(first.socket, "update", f"/nodes/{node}/attributes/current",
+                {"hardwaremanagement.manager": address, "console.method": "ipmi"})
         self.settle()
 
     def settle(self):
-        """Until each confluent knows that each member has its third, power works everywhere, and all are idle."""
+        """Until each confluent knows that each member has its third, power works everywhere, all are idle, and the
+        consoles are logged."""
         def settled():
             for server in self.servers:
                 for name, (low, high) in self.shares.items():
@@ -302,6 +309,7 @@ class Site:
             time.sleep(3)
             return sum(server.spent() for server in self.servers) - before < 3 * self.IDLE
         wait_until(settled, "the site to settle", deadline=TIMEOUT, every=1)
+        wait_until_logged(self.folder, sum(self.samples.values(), []), time.monotonic(), TIMEOUT)
 
     def restart(self, restarted, asked):
         """The longest wait of a request in 8 s without a restart; the same after one, and on until all members are
@@ -318,10 +326,12 @@ class Site:
         return waits
 
     def lose(self, lost):
-        """Seconds until power works for its nodes."""
+        """Seconds until power works for its nodes, and until their consoles are logged."""
         others = [server for server in self.servers if server is not lost]
         began = time.monotonic()
         lost.power_off()
+        off = time.monotonic()
+        power = consoles = math.inf
         try:
             # asking for all nodes costs confluent as much as moving them, so it does not come before the last one moves
             last = self.samples[lost.name][-1]
@@ -331,10 +341,11 @@ class Site:
                        "the move", deadline=TIMEOUT, every=0.2)
             wait_until(lambda: power_works(others[0].socket, self.samples[lost.name]),
                        "power", deadline=TIMEOUT, every=0.1)
+            power = time.monotonic() - began
+            consoles = wait_until_logged(self.folder, self.samples[lost.name], off, TIMEOUT) - began
         except Timeout as error:
             print(error, file=sys.stderr)
-            return math.inf
-        return time.monotonic() - began
+        return power, consoles
 
     def bring_back(self, lost):
         low, high = self.shares[lost.name]
@@ -374,7 +385,7 @@ def measure(kind, folder, nodes, bmcs, runs):
                 lost = choice[-1 - number % len(choice)]
                 losses[leads].append(site.lose(lost))
                 print(f"{kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
-        return [cell(values) for values in (*losses.values(), *zip(*restarts))]
+        return [cell([one[column] for one in results]) for results in (*losses.values(), restarts) for column in (0, 1)]
     except BaseException:
         site.print_logs()
         raise
@@ -396,7 +407,8 @@ def main():
         return in_namespaces().returncode
     prepare(args.inside, os.environ["CONFLUENT"])
     bmcs = start_bmcs(args.inside)
-    header("", "from a member's loss of power until power works for its nodes", "the same if it had etcd's leader",
+    header("", "from a member's loss of power until power works for its nodes", "until their consoles are logged",
+           "power, if it had etcd's leader", "consoles, in that case",
            "longest wait of a request", "the same during a restart")
     for mode, title, kind in (("agent", "with the agent", Member), ("own", "confluent's own mode", Server)):
         if args.only in (None, mode):

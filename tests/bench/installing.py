@@ -33,12 +33,12 @@ import time
 from typing import NamedTuple, Sequence
 
 from common import cpu_seconds, duration, header, row
-from following import GROUP, NAMES, NETWORK, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, run, write
+from following import (GATEWAY, GROUP, NAMES, NETWORK, TIMEOUT, Member, Server, ask, form, in_namespaces, prepare, run,
+                       write)
 from harness.base.wait import wait_until
 from harness.deployment.node_key import ACCEPTED, ECHO, END, GREETING, HASH, NAME, NONCE, field
 
 SUBNET = "10.78"  # of the nodes; routed, because a thousand neighbours would overflow the kernel's table
-GATEWAY = f"{NETWORK}.254"  # this program's address among the servers
 KEY_TIMEOUT = 1  # seconds, for each answer of the handshake
 KEY_PAUSES = (2, 10)  # in turns, after all members were asked: the search for further ones, and apiclient's sleep
 KEY_REFUSALS = 4 * len(NAMES)  # in a row; a real node would go on for ever
@@ -71,7 +71,6 @@ def prepare_for_nodes(names: Sequence[str]) -> None:
     write("/etc/vconsole.conf", "KEYMAP=us\n")
     write("/etc/locale.conf", "LANG=C.UTF-8\n")
     run("ip", "link", "set", "lo", "up")
-    run("ip", "address", "add", f"{GATEWAY}/24", "dev", "switch")
     run("ip", "route", "add", "local", f"{SUBNET}.0.0/16", "dev", "lo")
     for name in names:
         run("ip", "-n", name, "route", "add", f"{SUBNET}.0.0/16", "via", GATEWAY)

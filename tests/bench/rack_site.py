@@ -10,9 +10,9 @@ import time
 from typing import Iterable
 
 import following
-from following import GROUP, NAMES, TIMEOUT, Server, ask, form, run, write
+from following import GATEWAY, GROUP, NAMES, TIMEOUT, Server, ask, form, run, write
 from harness.base.wait import wait_until
-from installing import GATEWAY, PROXY_TIMEOUT, SUBNET, prepare_for_nodes
+from installing import PROXY_TIMEOUT, SUBNET, prepare_for_nodes
 
 CANDIDATES = ("sn1", "mgt1")  # of rack 1, in the order in which its nodes try them
 HEAD = "mgt2"  # where the administrator works
