@@ -194,6 +194,8 @@ def test_what_the_installed_confluent_has_stored_is_taken(target, confluent, fol
 
     def lines(text):
         """Early versions lack id.index, and show the token in clear. The recorded dumps cover both."""
+        # The nodeattrib of version 4 takes a NaN for a pending change, because it differs from itself.
+        text = text.replace(": nan (Pending)", ": nan")
         return {line for line in text.replace("\0", "").splitlines()
                 if not re.search(r": (id\.index|custom\.nodesecret\.token): ", line)}
 
