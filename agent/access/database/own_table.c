@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/publish.h"
+#include "copy/member_tables.h"
 #include "copy/replica.h"
 #include "expression/catalog_source.h"
 #include "io/loop.h"
@@ -31,12 +32,23 @@ struct own_table {
 	char *table;		/* "": confluent is not installed; NULL: not known yet */
 	struct catalog *marked; /* of that table, with CATALOG_FORMER */
 	bool failing;
+	bool has_record; /* this member's record in the registry has been read */
+	bool upgraded;	 /* it has joined with a release that stored former names */
 };
 
 /* ---- publishing ---- */
 
+static void own_table_read_record(struct own_table *t)
+{
+	CLEANUP(freep) char *key = xasprintf(KEY_MEMBERS "%s", member_name(t->member));
+	const struct store_kv *record = replica_get(member_replica(t->member), key);
+
+	t->has_record = record;
+	t->upgraded = member_tables_record_is_former(record);
+}
+
 /* True if values of this table's attributes may have former names. That can begin only while a member writes such names, or
- * before this member's first table. */
+ * with its first table after an upgrade. */
 static bool own_table_has_former(
 	const struct own_table *t, const struct db *db, const struct store_kv *kv)
 {
@@ -44,6 +56,8 @@ static bool own_table_has_former(
 
 	if (db_readers(db) == DB_READERS_FORMER)
 		return true;
+	if (!kv && !t->upgraded)
+		return false;
 	if (kv && (kv->value_len < len || memcmp(kv->value, CATALOG_FORMER, len) != 0))
 		return false;
 	return db_has_former_names_of(db, t->marked);
@@ -55,7 +69,11 @@ void own_table_update(struct own_table *t)
 	const struct store_kv *kv = replica_get(replica, t->path);
 	CLEANUP(freep) char *value = NULL;
 
-	if (!t->table || (!*t->table && !kv) || replica_age(replica) > 0)
+	if (!t->table || replica_age(replica) > 0)
+		return;
+	if (!t->has_record)
+		own_table_read_record(t);
+	if (!*t->table && !kv && !t->upgraded)
 		return;
 	value = xasprintf("%s%s",
 		own_table_has_former(t, replica_db(replica), kv) ? CATALOG_FORMER : "", t->table);

@@ -1,7 +1,7 @@
 /*
  * struct own_table: keeps the key attributes/NAME equal to the table of the confluent that is installed on this server
  * (expression/catalog.h). The key has no lease, so commands accept the same attributes while the member is offline. A server that
- * has never had confluent has no key.
+ * has never had confluent has no key, unless it was upgraded (copy/member_tables.h).
  *
  * The file is read every few seconds, by a thread of its own, because it may be on a file server that does not answer.
  */

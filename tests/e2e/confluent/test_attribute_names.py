@@ -39,7 +39,7 @@ def shown(member):
 def test_a_member_without_confluent_takes_the_attributes_of_a_later_one(new_site, tmp_path):
     site = new_site(confluent=None)
     mgt1, mgt2 = site.collective(2)
-    mgt1.run("nodedefine n1,n2")
+    mgt1.run("nodedefine n1,n2 custom.future.level=mine")
     assert "future.level attribute on node n1 is invalid" in mgt1.on_nodes("nodeattrib", "n1", "future.level=low").err
     install_table(mgt2)
     mgt2.restart()
@@ -52,6 +52,7 @@ def test_a_member_without_confluent_takes_the_attributes_of_a_later_one(new_site
     assert shown(mgt1) == VALUES and mgt1.run("nodelist future.level=low") == "n1\n"
     assert site.stored("n1", "secret.future").startswith("sealed:")
     change_key(mgt1)
+    assert site.stored("n2", "custom.future.level") == "mine"
     folder = str(tmp_path / "dump")
     collective(mgt1, "dump", folder, "--unprotected")
     assert "hunter2" not in str(load(folder))

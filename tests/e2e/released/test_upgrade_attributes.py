@@ -62,7 +62,7 @@ def test_no_confluent_lacks_a_setting_while_the_attributes_get_their_names(new_s
 
     def renamed():
         """Unlike a failed assertion, this error ends the wait."""
-        if names_in(second) < wanted[second]:
+        if not wanted[second] <= names_in(second):
             raise RuntimeError("a setting is missing")
         return keys_in(site) == {LEASE, PASSWORD}
 
