@@ -99,19 +99,6 @@ static json *reading_add(struct reading *r, const char *name)
 		r->entry, former_name_resolve(db_catalog(r->source->db), name), json_new_object());
 }
 
-/* Confluent refuses a string for a boolean attribute. Until its table is known, the value has to tell: an import and
- * confluent's own writes store Python's words. */
-static bool reading_is_boolean(const struct reading *r, const char *name)
-{
-	const struct catalog *catalog = db_catalog(r->source->db);
-	const struct attribute *row = catalog_find(catalog, former_name_resolve(catalog, name));
-	const char *text = buf_cstr(&r->text);
-
-	if (row)
-		return row->kind == ATTRIBUTE_BOOLEAN;
-	return text_eq(text, "True") || text_eq(text, "False");
-}
-
 static void reading_add_secret(struct reading *r, const char *name, const struct db_value *value)
 {
 	const struct supply_config *supply = r->source->supply;
@@ -160,7 +147,7 @@ static bool reading_on_value(const char *name, const struct db_value *value, voi
 		reading_add_secret(r, name, value);
 	else if (db_node_text(r->source->db, r->node, value, &r->text, NULL) < 0)
 		return true;
-	else if (reading_is_boolean(r, name))
+	else if (db_is_boolean(r->source->db, name, buf_cstr(&r->text)))
 		json_set_bool(reading_add(r, name), "value", attribute_truth(buf_cstr(&r->text)));
 	else if (row->kind == ATTRIBUTE_INTEGER &&
 		 num_i64_range(buf_cstr(&r->text), 0, INT32_MAX, &number) == 0)

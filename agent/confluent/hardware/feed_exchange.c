@@ -216,10 +216,9 @@ static void feed_send_value(
 	struct feed_value *there =
 		feed_values_set(&request->nodes[0]->has, &x->nodes.names, name, NULL);
 	int64_t number;
-	bool truth;
 
-	if (attribute_boolean(name, value->text, &truth))
-		json_set_bool(object, "value", truth);
+	if (value->boolean)
+		json_set_bool(object, "value", attribute_truth(value->text));
 	else if (value->number && num_i64_range(value->text, 0, (int64_t)1 << 52, &number) == 0)
 		json_set_number(object, "value", number);
 	else

@@ -10,8 +10,8 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "expression/attribute.h"
-#include "model/db.h"
+#include "expression/former_name.h"
+#include "model/db_catalog.h"
 
 struct feed_name {
 	struct table_link link;
@@ -116,7 +116,7 @@ struct feed_value *feed_values_set(
 	value->text = xstrdup_null(text);
 	value->hash = text ? feed_hash(names, text) : 0;
 	value->shown = 0;
-	value->sent = value->cleared = value->own = value->number = false;
+	value->sent = value->cleared = value->own = value->number = value->boolean = false;
 	value->hidden = !text;
 	return value;
 }
@@ -200,9 +200,9 @@ static void feed_reading_add_sum(struct feed_reading *r, const char *text, size_
 }
 
 static void feed_reading_add_secret(
-	struct feed_reading *r, const char *name, const struct db_value *value)
+	struct feed_reading *r, const char *name, const char *stored, const struct db_value *value)
 {
-	CLEANUP(freep) char *key = db_value_key(r->source->db, r->node, name, value);
+	CLEANUP(freep) char *key = db_value_key(r->source->db, r->node, stored, value);
 	CLEANUP(secret_freep) char *clear = NULL;
 	struct err why = {""};
 	int rc = r->source->open(key, value->text, value->len, &clear, &why, r->source->arg);
@@ -218,24 +218,30 @@ static void feed_reading_add_secret(
 	feed_reading_add_sum(r, value->text, value->len);
 }
 
-static bool feed_reading_on_value(const char *name, const struct db_value *value, void *arg)
+static bool feed_reading_on_value(const char *stored, const struct db_value *value, void *arg)
 {
 	struct feed_reading *r = arg;
+	const struct db *db = r->source->db;
+	const char *name = former_name_resolve(db_catalog(db), stored);
 	const struct attribute *row = attribute_find(name);
-	char mark[ATTRIBUTE_NAME_MAX + sizeof(FEED_KEPT)];
+	char mark[ATTRIBUTE_NAME_MAX + sizeof(FEED_KEPT)], other[ATTRIBUTE_NAME_MAX + 1];
+	struct feed_value *wanted;
 
 	if (!row || !feed_is_fed(name) || text_eq(name, FEED_MARK) ||
 		text_starts(name, FEED_KEPT) || (text_eq(name, FEED_CONSOLE) && !r->console))
 		return true;
+	if (!text_eq(stored, db_effective_name(db, r->node, stored, other)))
+		return true;
 	if (value->kind == DB_HIDDEN) {
 		if (value->len > 0)
-			feed_reading_add_secret(r, name, value);
+			feed_reading_add_secret(r, name, stored, value);
 		return true;
 	}
-	if (db_node_text(r->source->db, r->node, value, &r->text, NULL) < 0 || r->text.len == 0)
+	if (db_node_text(db, r->node, value, &r->text, NULL) < 0 || r->text.len == 0)
 		return true;
-	feed_values_set(r->ret, r->names, name, buf_cstr(&r->text))->number =
-		row->kind == ATTRIBUTE_INTEGER;
+	wanted = feed_values_set(r->ret, r->names, name, buf_cstr(&r->text));
+	wanted->number = row->kind == ATTRIBUTE_INTEGER;
+	wanted->boolean = db_is_boolean(db, name, wanted->text);
 	if (feed_is_pin(name)) {
 		snprintf(mark, sizeof(mark), FEED_KEPT "%s", name);
 		feed_values_set(r->ret, r->names, mark, "1");

@@ -47,6 +47,7 @@ struct feed_value {
 	bool own;	/* the program sets it by itself, and may keep it */
 	bool hidden;	/* the program does not show it */
 	bool number;	/* a JSON number */
+	bool boolean;	/* a JSON boolean */
 };
 
 /* Sorted by name (strcmp()). */

@@ -76,6 +76,17 @@ const struct attribute *db_attribute_referred(
 	return NULL;
 }
 
+/* Until confluent's table is known, the value has to show it: an import and confluent's own writes store Python's words. */
+bool db_is_boolean(const struct db *db, const char *name, const char *text)
+{
+	const struct attribute *row =
+		catalog_find(db->catalog, former_name_resolve(db->catalog, name));
+
+	if (row)
+		return row->kind == ATTRIBUTE_BOOLEAN;
+	return text_eq(text, "True") || text_eq(text, "False");
+}
+
 bool db_has_former_names(const struct db *db)
 {
 	return db->n_former_names > 0;

@@ -14,7 +14,7 @@
 enum db_readers {
 	DB_READERS_CURRENT, /* all members read confluent's names */
 	DB_READERS_UNKNOWN, /* all active members do, but one is offline */
-	DB_READERS_FORMER,  /* an active member needs the former names */
+	DB_READERS_FORMER,  /* a member needs the former names, or did when it was last active */
 };
 
 /* Takes over a reference to the catalog, which may be NULL. All nodes count as touched. */
@@ -31,6 +31,9 @@ const struct attribute *db_attribute(const struct db *db, const char *name);
 /* Returns the attribute of nodes that an expression means by this name or alias. NULL, with upstream's text: there is none. */
 const struct attribute *db_attribute_referred(
 	const struct db *db, const char *name, struct err *err);
+
+/* True if confluent takes this value of the attribute only as a boolean. */
+bool db_is_boolean(const struct db *db, const char *name, const char *text);
 
 /* True if a name in use is a former one. */
 bool db_has_former_names(const struct db *db);

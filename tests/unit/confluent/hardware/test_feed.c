@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/db_catalog.h"
 #include "tests/lib/suite.h"
 #include "tests/unit/confluent/hardware/feed_rig.h"
 
@@ -70,6 +71,27 @@ START_TEST(booleans_are_no_texts)
 	rig_run(&r);
 	ck_assert_str_eq(model_text(&r, "n1", "net.bootable"), MODEL_TRUE);
 	ck_assert_str_eq(model_text(&r, "n1", "net.ib0.bootable"), MODEL_FALSE);
+}
+END_TEST
+
+START_TEST(attributes_have_the_names_and_types_of_confluent)
+{
+	static const char table[] = "future.flag boolean\n";
+	struct catalog *catalog = catalog_new();
+	RIG(r);
+
+	catalog_add(catalog, table, strlen(table));
+	db_set_catalog(r.db, catalog);
+	node(&r, "n1", "mgt1");
+	test_put(r.db, "nodes/n1/future.flag", "true");
+	test_put(r.db, "nodes/n1/custom.net.lease_time", "3600");
+	test_put(r.db, "nodes/n1/custom.nodesecret.secret.adminuser", "sealed:1:admin");
+	rig_run(&r);
+	ck_assert_str_eq(model_text(&r, "n1", "future.flag"), MODEL_TRUE);
+	ck_assert_str_eq(model_text(&r, "n1", "net.lease_time"), "3600");
+	ck_assert_str_eq(model_text(&r, "n1", "secret.adminuser"), "admin");
+	/* The fourth is FEED_MARK. */
+	ck_assert_uint_eq(model_find(&r, "n1")->n, 4);
 }
 END_TEST
 
@@ -468,6 +490,7 @@ static Suite *feed_suite(void)
 
 	tcase_add_test(tcase, attributes_are_flat_and_secrets_in_clear);
 	tcase_add_test(tcase, booleans_are_no_texts);
+	tcase_add_test(tcase, attributes_have_the_names_and_types_of_confluent);
 	tcase_add_test(tcase, a_member_feeds_its_nodes_and_those_that_they_refer_to);
 	tcase_add_test(tcase, only_differences_are_sent);
 	tcase_add_test(tcase, a_restarted_agent_goes_on_where_it_was);
