@@ -55,7 +55,8 @@ static bool outage_watch_sees_other(const struct outage_watch *watch)
 	return false;
 }
 
-static bool outage_watch_sees_sound_member(const struct outage_watch *watch)
+/* or_failing: a member counts although many of its nodes fail. That is an estimate, so the planner still gives it nodes. */
+static bool outage_watch_sees_sound_member(const struct outage_watch *watch, bool or_failing)
 {
 	const struct outage_watch_config *config = &watch->config;
 	const struct roster_member *members[ROSTER_MAX];
@@ -63,8 +64,12 @@ static bool outage_watch_sees_sound_member(const struct outage_watch *watch)
 		member_roster(config->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
 
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		if (!text_eq(members[i]->name, member_name(config->member)) &&
-			!orders_outage_key(config->orders, members[i]->name))
+		const char *name = members[i]->name;
+
+		if (text_eq(name, member_name(config->member)))
+			continue;
+		if (!orders_outage_key(config->orders, name) ||
+			(or_failing && orders_is_failing(config->orders, name)))
 			return true;
 	}
 	return false;
@@ -202,10 +207,10 @@ static void outage_watch_on_work(void *arg)
 	const usec_t now = loop_now(config->rt->loop);
 	const struct outage_inspection found = config->inspect(config->arg);
 	/* If a shared log disk is full, closing the consoles of all members would only add to the damage. */
-	const bool spared = found.impaired && !outage_watch_sees_sound_member(watch);
+	const bool spared = found.impaired && !outage_watch_sees_sound_member(watch, false);
 	/* If no other member could take the nodes, a stall may last as long as it could without the agent. */
 	const usec_t stall =
-		found.watchdog && !outage_watch_sees_sound_member(watch) ? found.watchdog : 0;
+		found.watchdog && !outage_watch_sees_sound_member(watch, true) ? found.watchdog : 0;
 	const struct outage_facts facts = {
 		.set_up = found.set_up,
 		.works = !found.error,
