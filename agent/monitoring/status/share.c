@@ -37,12 +37,18 @@ struct status_share {
 
 /* ---- this member's key ---- */
 
-/* It has to fit into one packet. hardware/followers.h needs `site`. */
-static const char *share_behind(const struct own_facts *facts)
+/* It has to fit into one packet. hardware/followers.h needs `site`, and failover/versions.h the version. */
+static int share_encode_behind(const struct own_facts *facts, struct buf *value)
 {
+	CLEANUP(json_freep) json *record = json_new_object();
+
+	json_set_bool(record, "behind", true);
+	if (facts->confluent)
+		json_set_str(record, "confluent", facts->confluent);
 	if (facts->site)
-		return "{\"behind\":true,\"site\":\"\",\"findings\":[]}";
-	return "{\"behind\":true,\"findings\":[]}";
+		json_set_str(record, "site", "");
+	json_set(record, "findings", json_new_array());
+	return json_print(record, value);
 }
 
 /* The parts are only in the key. The answer of `status` lacks them, because the HTTP listener serves it. */
@@ -115,9 +121,10 @@ char *share_value(const struct findings *own, const struct own_facts *facts)
 {
 	CLEANUP(buf_done) struct buf value = BUF_INIT(VALUE_MAX);
 
-	if (facts->behind)
-		return xstrdup(share_behind(facts));
-	share_encode(own, facts, &value);
+	if (!facts->behind)
+		share_encode(own, facts, &value);
+	else if (share_encode_behind(facts, &value) < 0)
+		buf_reset(&value);
 	return xstrdup(buf_cstr(&value));
 }
 
@@ -173,7 +180,7 @@ void share_update(
 		(!urgent && share->paid_at > now + (WRITE_BURST - 1) * WRITE_PERIOD))
 		return;
 	if (facts->behind) {
-		if (buf_str(&value, share_behind(facts)) < 0)
+		if (share_encode_behind(facts, &value) < 0)
 			return;
 	} else if (member_view_age(share->member) == 0 &&
 		   replica_revision(replica) >= share->written) {

@@ -107,6 +107,15 @@ START_TEST(an_answer_has_no_parts)
 }
 END_TEST
 
+START_TEST(a_member_that_is_behind_keeps_its_version_of_confluent)
+{
+	const struct own_facts facts = {.behind = true, .confluent = "4.0.4"};
+	CLEANUP(freep) char *value = share_value(&own, &facts);
+
+	ck_assert_str_eq(value, "{\"behind\":true,\"confluent\":\"4.0.4\",\"findings\":[]}");
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("status_share");
@@ -118,6 +127,7 @@ static Suite *suite(void)
 	tcase_add_test(t, the_parts_of_a_reworded_row_are_ignored);
 	tcase_add_loop_test(t, a_full_key_loses_parts_before_findings, 0, 2);
 	tcase_add_test(t, an_answer_has_no_parts);
+	tcase_add_test(t, a_member_that_is_behind_keeps_its_version_of_confluent);
 	suite_add_tcase(s, t);
 	return s;
 }
