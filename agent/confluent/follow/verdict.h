@@ -18,7 +18,7 @@ struct view_source;
 
 enum verdict {
 	VERDICT_SERVED,	      /* this member is a candidate, or the node has none */
-	VERDICT_NO_CANDIDATE, /* also if its candidates are invalid, or name no member at all */
+	VERDICT_NO_CANDIDATE, /* also if its candidates are no valid noderange, or name no member */
 	VERDICT_SUBSTITUTED,  /* this member is about to stop, and another one offers the boot */
 };
 

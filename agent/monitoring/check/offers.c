@@ -38,13 +38,10 @@ static enum verdict offers_visit_nodes(
 	uint32_t node;
 
 	for (unsigned i = 0; i < SLICE; i++) {
-		const struct bitset *set;
-
 		if (!bitset_next(db_nodes(db), o->next, &node))
 			return o->offers || !o->next ? OFFERS_NO_PXE : OFFERS_NOTHING;
 		o->next = node + 1;
-		set = candidates_of(candidates, node, NULL, NULL);
-		if (set && !bitset_has(set, self))
+		if (!candidates_admit(candidates, node, self))
 			continue;
 		if (!offers_lack_boot_files(o) || deployment_allows_pxe(db, node))
 			return MAY_OFFER;
