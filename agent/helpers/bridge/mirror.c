@@ -584,13 +584,13 @@ void mirror_withhold_secrets(struct mirror *m, bool withholds)
 
 void mirror_adapt(struct mirror *m, json *attributes, bool closes_first)
 {
-	struct entry *e;
-
 	json_free(m->attributes);
 	m->attributes = attributes;
 	mirror_touch_nodes(m, false);
 	m->closes_first = closes_first;
 	if (!m->ended) {
+		struct entry *e;
+
 		mirror_foreach (e, m, MIRROR_NODES)
 			mirror_close_first(m, e);
 	}
@@ -1177,18 +1177,20 @@ static bool view_is_recent(const char *attribute)
 
 static bool view_takes(const struct mirror *m, const char *attribute, bool loading)
 {
-	char general[ATTRIBUTE_NAME_MAX + 1];
+	char buffer[ATTRIBUTE_NAME_MAX + 1];
+	const char *general;
 
 	if (text_eq(attribute, "groups") || text_starts(attribute, "custom."))
 		return !text_eq(attribute, MIRROR_MARK);
 	if (!attribute_name_valid(attribute))
 		return false;
 	/* Confluent lists net.eth0.switch under its general name, net.switch. */
-	if (text_starts(attribute, "net.") || text_starts(attribute, "power."))
-		attribute = attribute_general_name(attribute, general);
-	if (loading && view_is_recent(attribute))
+	general = text_starts(attribute, "net.") || text_starts(attribute, "power.")
+			  ? attribute_general_name(attribute, buffer)
+			  : attribute;
+	if (loading && view_is_recent(general))
 		return false;
-	return !m->attributes || json_get(m->attributes, attribute);
+	return !m->attributes || json_get(m->attributes, general);
 }
 
 /* Leaves the attributes that confluent takes. An agent that is not upgraded yet sends some under former names, and nodes could

@@ -138,12 +138,14 @@ START_TEST(only_what_was_renamed_has_a_former_name)
 	CLEANUP(catalog_releasep)
 	struct catalog *catalog = catalog_of(CATALOG_FORMER "marked.level any\nlocation.u any\n",
 		"future.level any\nsecret.future any\n");
-	char former[ATTRIBUTE_NAME_MAX + 1];
 
 	ck_assert_pstr_eq(former_name_meaning(catalog, customs[_i].name), customs[_i].meaning);
-	if (customs[_i].meaning)
+	if (customs[_i].meaning) {
+		char former[ATTRIBUTE_NAME_MAX + 1];
+
 		ck_assert_pstr_eq(
 			former_name_of(catalog, customs[_i].meaning, former), customs[_i].name);
+	}
 }
 END_TEST
 
