@@ -22,6 +22,8 @@
 
 /* After a write, whatever its outcome: the watch of etcd delivers the key meanwhile. */
 #define WRITE_PAUSE USEC_PER_SEC
+/* An error that keeps changing is written no more often than this. */
+#define REASON_PAUSE (5 * USEC_PER_SEC)
 /* History has room for the reason and more. */
 #define REASON_MAX 300
 
@@ -37,6 +39,7 @@ struct outage_watch {
 	struct loop_timer *timer;
 	struct etcd_call *call;
 	usec_t next_write;
+	char written[REASON_MAX]; /* the reason of the last write */
 };
 
 static const struct order *outage_watch_key(const struct outage_watch *watch)
@@ -94,8 +97,10 @@ static void outage_watch_on_written(const struct etcd_result *result, void *arg)
 
 	watch->call = NULL;
 	watch->next_write = loop_now(watch->config.rt->loop) + WRITE_PAUSE;
-	if (result->outcome != ETCD_OK)
+	if (result->outcome != ETCD_OK) {
 		log_debug("hardware", "cannot record the outage: %s", result->text);
+		*watch->written = '\0';
+	}
 	loop_defer_schedule(watch->work);
 }
 
@@ -122,6 +127,7 @@ static void outage_watch_write(struct outage_watch *watch, const struct order *k
 		etcd_txn_delete(txn, ETCD_THEN, key);
 	} else {
 		snprintf(order.reason, sizeof(order.reason), "%s", watch->reason);
+		snprintf(watch->written, sizeof(watch->written), "%s", watch->reason);
 		value = order_encode(avoided ? &none : &order);
 		etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), fence.lease);
 	}
@@ -141,19 +147,32 @@ static bool outage_watch_is_published(const struct outage_watch *watch)
 	       orders_is_failing(orders, name) == watch->failing;
 }
 
+/* The status shows the reason in the key. That of a member that has failed stays, because the moves of its nodes compare the key. */
+static bool outage_watch_has_new_reason(const struct outage_watch *watch)
+{
+	return watch->outage.level == OUTAGE_DOWN && !watch->outage.starting &&
+	       !text_eq(watch->written, watch->reason);
+}
+
 /* Returns when to call it again. */
 static usec_t outage_watch_publish(struct outage_watch *watch, usec_t now)
 {
 	const struct order *key =
 		orders_outage_key(watch->config.orders, member_name(watch->config.member));
+	usec_t due = watch->next_write;
 	struct coord_fence fence;
 
-	member_fence(watch->config.member, &fence);
-	if (watch->call || ((!key || !fence.may_write || key->lease == fence.lease) &&
-				   outage_watch_is_published(watch)))
+	if (watch->call)
 		return USEC_NEVER;
-	if (now < watch->next_write)
-		return watch->next_write;
+	member_fence(watch->config.member, &fence);
+	if ((!key || !fence.may_write || key->lease == fence.lease) &&
+		outage_watch_is_published(watch)) {
+		if (!outage_watch_has_new_reason(watch))
+			return USEC_NEVER;
+		due += REASON_PAUSE;
+	}
+	if (now < due)
+		return due;
 	outage_watch_write(watch, key, now);
 	return USEC_NEVER;
 }

@@ -35,3 +35,19 @@ def test_a_confluent_that_refuses_every_load_is_out_of_service_until_it_takes_on
                "the finding")
     server.control("refuse_loads", False)
     site.heal()
+
+
+@pytest.mark.stand_in
+@pytest.mark.takes(19)
+def test_the_status_has_the_latest_error_of_an_outage(new_site):
+    (server,) = new_site(confluent=StandIns()).start(1).servers
+
+    def outage():
+        return "".join(line for line in server.agent.collective("status").out.splitlines(True)
+                       if "can't drive hardware" in line)
+
+    server.control("refuse_loads", True)
+    server.control("disconnect")
+    wait_until(lambda: "does not follow the agent" in outage(), "the outage")
+    server.process("confluent").kill()
+    wait_until(lambda: "is not running" in outage(), "the new error, before hardware.delay ends", deadline=60)
