@@ -31,7 +31,8 @@ START_TEST(only_a_strict_file_is_refused_for_what_a_database_may_hold)
 	ck_assert_uint_eq(problems_of(reader, "type", "value", "compute"), reader.strict);
 	ck_assert_uint_eq(problems_of(reader, "location.room", "value", "{a}"), reader.strict);
 	ck_assert_uint_eq(problems_of(reader, "location.u", "expression", "{n1"), reader.strict);
-	ck_assert_uint_eq(problems_of(reader, "location.rak", "value", "1"), 1);
+	ck_assert_uint_eq(problems_of(reader, "location.rak", "value", "1"), reader.strict);
+	ck_assert_uint_eq(problems_of(reader, "location..rack", "value", "1"), 1);
 }
 END_TEST
 
