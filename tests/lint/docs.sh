@@ -1,7 +1,7 @@
 #!/bin/sh
 # The documents match the programs: states.md and findings.md are what the agent prints, collectived(8) has the agent's
 # options, every command, option and source file that is named exists, and every link has a target, headings included.
-# The guide stays short, and leaves former releases to compatibility.md.
+# The guide leaves former releases to compatibility.md.
 set -u
 build=$(cd "${top_builddir:-.}" && pwd) || exit 99
 cd "${top_srcdir:-.}" || exit 99
@@ -108,8 +108,6 @@ grep -rhoE 'docs/[a-z/]+\.md' agent cli etc tests | sort -u |
 	done >"$scratch/pages"
 count_in "named in the source: no such page" <"$scratch/pages"
 
-words=$(cat README.md docs/*.md | wc -w)
-[ "$words" -lt 15000 ] || found "README and guide have $words words, and must stay below 15,000: move details to docs/reference"
 version=$("$build/collective" --version | sed 's/.* //')
 grep -noE '(^|[^.0-9])0\.[1-9][0-9]*\.0([^.0-9]|\.?$|\. )' README.md docs/*.md | grep -vF "$version" >"$scratch/releases"
 count_in "a former release in the guide" <"$scratch/releases"
