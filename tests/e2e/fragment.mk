@@ -9,12 +9,13 @@ E2E_FOLDER = $(abs_builddir)
 COMMAND = $(E2E_FOLDER)/collective
 
 # What tests preload into agents; libtool is not needed for it.
-PRELOADED = tests/lib/slow_host.so tests/lib/clock_jump.so tests/lib/old_kernel.so
+PRELOADED = tests/lib/slow_host.so tests/lib/clock_jump.so tests/lib/old_kernel.so tests/lib/rename_gate.so
 EXTRA_DIST += $(PRELOADED:.so=.c)
 CLEANFILES += $(PRELOADED)
 tests/lib/slow_host.so: tests/lib/slow_host.c
 tests/lib/clock_jump.so: tests/lib/clock_jump.c
 tests/lib/old_kernel.so: tests/lib/old_kernel.c
+tests/lib/rename_gate.so: tests/lib/rename_gate.c
 $(PRELOADED):
 	$(AM_V_CC)$(MKDIR_P) tests/lib && $(CC) -D_GNU_SOURCE -O1 -Wall -fPIC -shared -o $@ \
 		$(srcdir)/$(@:.so=.c) -ldl
