@@ -97,7 +97,6 @@
             deb: "{{ copied }}"
           when: manager == 'apt'
           throttle: 1
-          register: deb
 
         # ansible.builtin has no module for zypper, and that for dnf overrides the server's localpkg_gpgcheck.
         - name: Install the RPM
@@ -108,15 +107,6 @@
           throttle: 1
           register: rpm
           changed_when: "'Nothing to do' not in rpm.stdout"
-
-    # The package needs no reboot: it stands for your updates of the system. A reboot removes the file. A diskless
-    # service node would lose the package, too.
-    - name: Ask for a reboot
-      ansible.builtin.file:
-        path: /run/reboot-required
-        state: touch
-        mode: "0644"
-      when: (deb is changed or rpm is changed) and not is_service_node
 
     - &enable
       name: Enable
@@ -367,6 +357,7 @@
               - "{{ faults | map(attribute='text') | list if latest.findings is defined else ansible_failed_result.msg | default('') }}"
               - "Repair it and repeat the run, or accept it as it is: collective undrain {{ inventory_hostname }} --stop"
 
+# An update of the system or an administrator asks for it with a file, which the reboot removes.
 - name: Reboot in turn
   hosts: collective:service_nodes:&collective_up
   become: true

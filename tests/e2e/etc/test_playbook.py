@@ -1,4 +1,4 @@
-"""etc/playbook.yml and reboot-in-turn, run over SSH on three booted machines, which install the package and reboot.
+"""etc/playbook.yml and reboot-in-turn, run over SSH on three booted machines, which install the package, and reboot on request.
 Confluent is the stand-in of test_enable_following.py."""
 
 import glob
@@ -142,7 +142,7 @@ def expect_collective(machines):
         assert machine.run("nodelist") == "n1\nn2\n"
 
 
-@pytest.mark.takes(130)
+@pytest.mark.takes(160)
 def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers, ansible):
     controller, machines = Controller(servers, ansible), servers.machines
     for name in NAMES:
@@ -150,7 +150,7 @@ def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers, ansib
     together(lambda name: controller.prepare(name, ["n1", "n2"] if name == "mgt1" else []), NAMES)
 
     changes, rebooted = controller.play()
-    assert rebooted == NAMES and all(changes[name] for name in NAMES)
+    assert rebooted == [] and all(changes[name] for name in NAMES)
     expect_collective(machines)
 
     def state():
@@ -160,12 +160,17 @@ def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers, ansib
     assert controller.play() == (dict.fromkeys(NAMES, 0), [])
     assert state() == before
 
+    for machine in machines.values():
+        machine.run("touch", "/run/reboot-required")
+    assert controller.play()[1] == NAMES
+    expect_collective(machines)
+
     # The first server is reinstalled. It finds a drain that an interrupted run has left behind.
     machines["mgt2"].run("collective", "drain", "mgt2", "--stop", "--force", "--reason", "playbook")
     servers.switch_off("mgt1")
     machines["mgt1"] = Server("mgt1", servers.hosts["mgt1"], f"{servers.folder}/new")
     controller.prepare("mgt1")
-    assert controller.play()[1] == ["mgt1"]
+    assert controller.play()[1] == []
     expect_collective(machines)
 
 
@@ -204,7 +209,7 @@ def test_the_playbook_takes_a_site_as_its_administrator_has_left_it(servers, ans
     # One server is off, which Ansible's exit status reports, and another one is reinstalled.
     servers.switch_off("mgt2", "mgt3")
     machines["mgt3"] = Server("mgt3", servers.hosts["mgt3"], f"{servers.folder}/new")
-    controller.start_ssh("mgt3")
+    controller.start_ssh("mgt3").run("touch", "/run/reboot-required")
     assert controller.play(status=4)[1] == ["mgt3"]
     assert not re.search("failed=[1-9]", controller.output)
     shown = json.loads(mgt1.run("collective", "show", "--json"))
