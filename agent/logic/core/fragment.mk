@@ -15,6 +15,7 @@ agent_libagent_a_SOURCES += \
 	%D%/planner.c %D%/planner.h \
 	%D%/prng.h \
 	%D%/quorum.c %D%/quorum.h \
+	%D%/reach_state.h \
 	%D%/rekey.c %D%/rekey.h \
 	%D%/request.c %D%/request.h \
 	%D%/roster.c %D%/roster.h \

@@ -32,6 +32,7 @@
 #define KEY_PAUSE     "pause"
 #define KEY_DRAINS    "drains/"
 #define KEY_OUTAGES   "outages/"
+#define KEY_REACH     "reach/"
 #define KEY_REBALANCE "rebalance"
 #define KEY_HISTORY   "history/"
 #define KEY_CHANGES   "changes/"

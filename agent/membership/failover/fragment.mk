@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/bmc_reach.c %D%/bmc_reach.h \
 	%D%/env.h \
 	%D%/executor.c %D%/executor.h \
 	%D%/history_upkeep.c %D%/history_upkeep.h \

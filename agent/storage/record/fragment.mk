@@ -9,6 +9,7 @@ agent_libagent_a_SOURCES += \
 	%D%/keyitem.c %D%/keyitem.h \
 	%D%/migration_record.c %D%/migration_record.h \
 	%D%/orders.c %D%/orders.h \
+	%D%/reach_record.c %D%/reach_record.h \
 	%D%/records.c %D%/records.h \
 	%D%/rekey_records.c %D%/rekey_records.h \
 	%D%/signing.c %D%/signing.h \
