@@ -9,6 +9,7 @@
  *     db_managed.c    the index by collective.manager
  *     db_touched.c    which nodes and groups have changed, for readers that follow
  *     db_references.c the index by the names and addresses in values
+ *     preview.c       values as they would be after some edits
  *
  * A node or group is an object: a name, and one item for each of its keys, sorted by name. It is
  * allocated when its first key arrives, or, for a group, when a node lists it. It `exists`, and has
@@ -214,6 +215,19 @@ bool db_value_of(const struct db *db, const struct db_node *node, const struct d
 	struct db_value *ret);
 /* As db_node_evaluate(); *ret_work is the part of DB_EVALUATION_WORK that it took. */
 int db_evaluate_counted(const struct db *db, uint32_t node, const char *expression, struct buf *out,
+	size_t *ret_work, struct err *err) MUST_CHECK;
+
+/* The node for which an expression is evaluated. It need not be in the database. */
+struct db_scope {
+	const struct db *db;
+	const char *node;
+	/* Finds the value in effect. False: there is none. */
+	bool (*find)(const char *name, struct db_value *ret, const void *arg);
+	const void *arg;
+};
+
+/* As db_evaluate_counted(). */
+int db_evaluate_in(const struct db_scope *scope, const char *expression, struct buf *out,
 	size_t *ret_work, struct err *err) MUST_CHECK;
 
 /* ---- db_read.c ---- */

@@ -28,9 +28,8 @@
 #define LEVELS_MAX 32
 
 struct evaluation {
-	const struct db *db;
-	const struct db_node *node;
-	const struct db_name *stack[LEVELS_MAX];
+	const struct db_scope *scope;
+	const char *stack[LEVELS_MAX];
 	size_t level;
 	size_t budget;
 	int fatal; /* an error that fails the whole evaluation, not only one reference */
@@ -41,26 +40,26 @@ static int db_evaluate_text(
 
 /* Fails with "a -> b -> a"; the cycle begins at that level of the stack. */
 static int db_evaluate_fail_cycle(
-	struct evaluation *e, size_t from, const struct db_name *name, struct err *err)
+	struct evaluation *e, size_t from, const char *name, struct err *err)
 {
 	CLEANUP(buf_done) struct buf cycle = BUF_INIT(ERR_TEXT_MAX / 2);
 
 	for (size_t i = from; i < e->level; i++) {
-		if (buf_printf(&cycle, "%s -> ", e->stack[i]->text) < 0)
+		if (buf_printf(&cycle, "%s -> ", e->stack[i]) < 0)
 			break;
 	}
-	e->fatal = err_set(err, -ELOOP, "circular reference: %s%s", buf_cstr(&cycle), name->text);
+	e->fatal = err_set(err, -ELOOP, "circular reference: %s%s", buf_cstr(&cycle), name);
 	return e->fatal;
 }
 
-static int db_evaluate_reference(struct evaluation *e, const struct db_name *name,
+static int db_evaluate_reference(struct evaluation *e, const char *name,
 	const struct db_value *value, struct buf *out, struct err *err)
 {
 	size_t before = out->len;
 	int rc;
 
 	for (size_t i = 0; i < e->level; i++) {
-		if (e->stack[i] == name)
+		if (text_eq(e->stack[i], name))
 			return db_evaluate_fail_cycle(e, i, name, err);
 	}
 	if (e->level == LEVELS_MAX) {
@@ -84,18 +83,15 @@ static int db_evaluate_on_attribute(
 	const char *written, struct buf *out, struct err *err, void *arg)
 {
 	struct evaluation *e = arg;
-	const struct attribute *row = db_attribute_referred(e->db, written, err);
-	char other[ATTRIBUTE_NAME_MAX + 1];
-	const char *full;
-	const struct db_name *name;
+	const struct attribute *row = db_attribute_referred(e->scope->db, written, err);
+	const char *name = attribute_unalias(written);
 	struct db_value value;
 
-	if (!row)
-		return -ENOENT;
-	full = db_effective_name(e->db, e->node->object.number, attribute_unalias(written), other);
-	name = row->kind == ATTRIBUTE_LIST ? NULL : db_name_find(e->db, full);
-	if (!name || !db_value_of(e->db, e->node, name, &value))
+	if (row && row->kind == ATTRIBUTE_LIST)
 		return 0;
+	/* An edit may bring a name that the database does not know yet. */
+	if (!e->scope->find(name, &value, e->scope->arg))
+		return row ? 0 : -ENOENT;
 	if (value.kind == DB_PLAIN)
 		return buf_add(out, value.text, value.len);
 	if (value.kind == DB_EXPRESSION)
@@ -106,7 +102,7 @@ static int db_evaluate_on_attribute(
 static int db_evaluate_text(
 	struct evaluation *e, const char *text, size_t len, struct buf *out, struct err *err)
 {
-	const struct expression_scope scope = {.node = e->node->object.name,
+	const struct expression_scope scope = {.node = e->scope->node,
 		.attribute = db_evaluate_on_attribute,
 		.arg = e,
 		.budget = &e->budget};
@@ -114,11 +110,10 @@ static int db_evaluate_text(
 	return expression_evaluate(text, len, &scope, out, err);
 }
 
-int db_evaluate_counted(const struct db *db, uint32_t node, const char *expression, struct buf *out,
+int db_evaluate_in(const struct db_scope *scope, const char *expression, struct buf *out,
 	size_t *ret_work, struct err *err)
 {
-	struct evaluation e = {
-		.db = db, .node = db_node_at(db, node), .budget = DB_EVALUATION_WORK};
+	struct evaluation e = {.scope = scope, .budget = DB_EVALUATION_WORK};
 	int rc;
 
 	buf_reset(out);
@@ -130,6 +125,29 @@ int db_evaluate_counted(const struct db *db, uint32_t node, const char *expressi
 	if (rc != -EINVAL && e.fatal == 0)
 		return err_set(err, -EINVAL, "the result is too long");
 	return -EINVAL;
+}
+
+struct stored_node {
+	const struct db *db;
+	uint32_t number;
+};
+
+static bool db_find_stored(const char *name, struct db_value *ret, const void *arg)
+{
+	const struct stored_node *node = arg;
+	char other[ATTRIBUTE_NAME_MAX + 1];
+
+	return db_node_value(node->db, node->number,
+		db_effective_name(node->db, node->number, name, other), ret);
+}
+
+int db_evaluate_counted(const struct db *db, uint32_t node, const char *expression, struct buf *out,
+	size_t *ret_work, struct err *err)
+{
+	const struct stored_node stored = {db, node};
+	const struct db_scope scope = {db, db_node_name(db, node), db_find_stored, &stored};
+
+	return db_evaluate_in(&scope, expression, out, ret_work, err);
 }
 
 int db_node_evaluate(const struct db *db, uint32_t node, const char *expression, struct buf *out,

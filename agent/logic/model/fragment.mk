@@ -13,4 +13,5 @@ agent_libagent_a_SOURCES += \
 	%D%/db_value.c \
 	%D%/deployment.c %D%/deployment.h \
 	%D%/keys.c %D%/keys.def %D%/keys.h \
-	%D%/placeholders.h
+	%D%/placeholders.h \
+	%D%/preview.c %D%/preview.h

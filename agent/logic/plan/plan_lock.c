@@ -12,25 +12,11 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "expression/expression.h"
 #include "model/keys.h"
+#include "model/preview.h"
 #include "plan/plan_private.h"
 
-/* The limit ends a cycle of expressions. A chain that is longer has no value. */
-#define LEVELS_MAX 32
-
 static const char *const guarded[] = {DEPLOYMENT_PENDING, APIKEY_ARMED, APIKEY_TOKEN, NULL};
-
-/* A node as it will be after a change. */
-struct preview {
-	const struct db *db;
-	const struct unit *unit; /* writes keys of the node, or of a group */
-	uint32_t node;
-	struct plan_names groups; /* in order of priority */
-	size_t budget;
-	unsigned level;
-	bool changes; /* an attribute that an expression refers to */
-};
 
 bool plan_is_locked(const struct db *db, uint32_t node)
 {
@@ -74,99 +60,61 @@ static const struct plan_op *unit_find_op(
 	return NULL;
 }
 
-static void preview_find_groups(struct preview *p, const char *joined, const char *left)
+static bool unit_edits(
+	bool node, const char *object, const char *attribute, const char **ret, void *unit)
 {
 	const struct plan_op *op =
-		unit_find_op(p->unit, KEY_NODES, db_node_name(p->db, p->node), "groups");
-	const uint32_t *groups;
-	size_t n = db_node_groups(p->db, p->node, &groups);
-
-	if (op) {
-		plan_names_split(&p->groups, op->value);
-		plan_names_add(&p->groups, DB_EVERYTHING);
-		return;
-	}
-	if (joined)
-		plan_names_add(&p->groups, joined);
-	for (size_t i = 0; i < n; i++) {
-		if (!text_eq(db_group_name(p->db, groups[i]), left))
-			plan_names_add(&p->groups, db_group_name(p->db, groups[i]));
-	}
-}
-
-/* Returns the own value of a node or group. NULL: it will have none that counts. */
-static const char *preview_own(
-	const struct preview *p, bool node, const char *object, const char *name)
-{
-	const struct plan_op *op =
-		unit_find_op(p->unit, node ? KEY_NODES : KEY_GROUPS, object, name);
-	struct db_value value;
-	uint32_t number;
+		unit_find_op(unit, node ? KEY_NODES : KEY_GROUPS, object, attribute);
 
 	if (op)
-		return op->kind == PLAN_PUT ? op->value : NULL;
-	if (!plan_find_object(p->db, node, object, &number) ||
-		(!node && *db_group_noderange(p->db, number)))
-		return NULL;
-	return plan_own_value(p->db, node, number, name, &value) ? value.text : NULL;
+		*ret = op->kind == PLAN_PUT ? op->value : NULL;
+	return op != NULL;
 }
 
-/* Returns the value in effect, or "" if there will be none. */
-static const char *preview_value(const struct preview *p, const char *name)
+static struct plan_names groups_after(const struct db *db, const struct unit *unit, uint32_t node,
+	const char *joined, const char *left)
 {
-	const char *text = preview_own(p, true, db_node_name(p->db, p->node), name);
+	const struct plan_op *op = unit_find_op(unit, KEY_NODES, db_node_name(db, node), "groups");
+	struct plan_names list = {};
+	const uint32_t *groups;
+	size_t n = db_node_groups(db, node, &groups);
 
-	for (size_t i = 0; !text && i < p->groups.n; i++)
-		text = preview_own(p, false, p->groups.at[i], name);
-	return text ? text : "";
-}
-
-static bool preview_changes(struct preview *p, const char *name);
-
-static int preview_on_reference(const char *name, struct buf *out, struct err *err, void *arg)
-{
-	struct preview *p = arg;
-	struct db_value value;
-
-	if (!db_attribute_referred(p->db, name, err))
-		return -ENOENT;
-	name = attribute_unalias(name);
-	p->changes = p->changes || preview_changes(p, name);
-	db_node_value(p->db, p->node, name, &value);
-	return buf_str(out, value.kind == DB_PLAIN ? value.text : "");
-}
-
-static bool preview_changes(struct preview *p, const char *name)
-{
-	const struct expression_scope scope = {
-		db_node_name(p->db, p->node), preview_on_reference, p, &p->budget};
-	CLEANUP(buf_done) struct buf result = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	struct db_value before;
-
-	db_node_value(p->db, p->node, name, &before);
-	if (!text_eq(before.text, preview_value(p, name)))
-		return true;
-	if (before.kind != DB_EXPRESSION || p->level == LEVELS_MAX)
-		return false;
-	/* The evaluation only serves to find the references. */
-	p->level++;
-	(void)!expression_evaluate(before.text, before.len, &scope, &result, NULL);
-	p->level--;
-	return p->changes;
+	if (op) {
+		plan_names_split(&list, op->value);
+		return list;
+	}
+	if (joined)
+		plan_names_add(&list, joined);
+	for (size_t i = 0; i < n; i++) {
+		if (!text_eq(db_group_name(db, groups[i]), left))
+			plan_names_add(&list, db_group_name(db, groups[i]));
+	}
+	return list;
 }
 
 /* Returns the guarded attribute that gets another value; NULL: none does. */
 static const char *find_arming(const struct db *db, const struct unit *unit, uint32_t node,
 	const char *joined, const char *left)
 {
-	struct preview p = {.db = db, .unit = unit, .node = node, .budget = DB_EVALUATION_WORK};
-	const char *const *name = guarded;
+	CLEANUP(plan_names_done)
+	struct plan_names groups = groups_after(db, unit, node, joined, left);
+	const struct preview before = {.db = db, .name = db_node_name(db, node)};
+	const struct preview after = {.db = db,
+		.name = before.name,
+		.edit = unit_edits,
+		.arg = (void *)unit,
+		.regroups = true,
+		.groups = (const char *const *)groups.at,
+		.n_groups = groups.n};
 
-	preview_find_groups(&p, joined, left);
-	while (*name && !(*preview_value(&p, *name) && preview_changes(&p, *name)))
-		name++;
-	plan_names_done(&p.groups);
-	return *name;
+	for (const char *const *name = guarded; *name; name++) {
+		CLEANUP(secret_freep) char *then = preview_text(&after, *name, NULL);
+		CLEANUP(secret_freep) char *now = preview_text(&before, *name, NULL);
+
+		if (*then && !text_eq(now, then))
+			return *name;
+	}
+	return NULL;
 }
 
 /* ---- the rule ---- */
