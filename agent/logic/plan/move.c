@@ -7,7 +7,6 @@
 #include "config.h"
 #include "plan/move.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "model/db_private.h"
@@ -22,9 +21,9 @@ struct origin {
 
 struct compares {
 	const struct db *db;
-	void (*fn)(const struct plan_compare *compare, void *arg); /* NULL: only counts them */
+	void (*fn)(const struct plan_compare *compare, void *arg);
 	void *arg;
-	size_t n;
+	bool all_groups; /* one condition covers what is written to any group */
 };
 
 static void move_add_compare(
@@ -33,24 +32,26 @@ static void move_add_compare(
 	char key[sizeof(KEY_GROUPS) + 2 * ATTRIBUTE_NAME_MAX + 2];
 	struct plan_compare compare = {.kind = PLAN_MOD, .key = key};
 
-	if (++compares->n > MOVE_COMPARES_MAX || !compares->fn)
-		return;
 	snprintf(key, sizeof(key), "%s%s/%s", folder, object, attribute);
 	(void)db_raw(compares->db, key, &compare.revision);
 	compares->fn(&compare, compares->arg);
 }
 
-/* Looks for the attribute in one group. True: the group has the key, so its `noderange` matters. */
+/* Looks for the attribute in one group. True: the group's `noderange` has to be compared, too. */
 static bool move_check_group(
 	struct compares *compares, const struct db_group *group, struct origin *origin)
 {
+	bool has_key;
+
 	if (!origin->open)
 		return false;
-	move_add_compare(compares, KEY_GROUPS, group->object.name, origin->name);
-	if (!origin->used || !db_item_find(&group->object, origin->used))
+	has_key = origin->used && db_item_find(&group->object, origin->used);
+	origin->open = !has_key || !group->object.exists || group->dynamic;
+	/* The condition on all groups misses deletions, and only those in the providing group change the value. */
+	if (compares->all_groups && origin->open)
 		return false;
-	origin->open = !group->object.exists || group->dynamic;
-	return true;
+	move_add_compare(compares, KEY_GROUPS, group->object.name, origin->name);
+	return has_key;
 }
 
 static void move_add_compares(struct compares *compares, const struct db_node *node)
@@ -64,32 +65,30 @@ static void move_add_compares(struct compares *compares, const struct db_node *n
 		move_add_compare(compares, KEY_NODES, node->object.name, origins[i].name);
 		origins[i].open = !origins[i].used || !db_item_find(&node->object, origins[i].used);
 	}
-	if (manager->open || candidates->open)
-		move_add_compare(compares, KEY_NODES, node->object.name, "groups");
-	for (uint32_t i = 0; i < node->n_groups; i++) {
-		const struct db_group *group = node->groups[i];
-		bool matters;
+	if (!manager->open && !candidates->open)
+		return;
+	move_add_compare(compares, KEY_NODES, node->object.name, "groups");
+	if (compares->all_groups) {
+		const struct plan_compare compare = {
+			.kind = PLAN_UNCHANGED, .key = KEY_GROUPS, .revision = db_revision(db)};
 
-		if ((!manager->open && !candidates->open) || compares->n > MOVE_COMPARES_MAX)
-			break;
-		matters = move_check_group(compares, group, manager);
+		compares->fn(&compare, compares->arg);
+	}
+	for (uint32_t i = 0; i < node->n_groups && (manager->open || candidates->open); i++) {
+		const struct db_group *group = node->groups[i];
+		bool matters = move_check_group(compares, group, manager);
+
 		matters |= move_check_group(compares, group, candidates);
 		if (matters && !group->everything)
 			move_add_compare(compares, KEY_GROUPS, group->object.name, "noderange");
 	}
 }
 
-int move_compares(const struct db *db, uint32_t number,
-	void (*fn)(const struct plan_compare *compare, void *arg), void *arg, struct err *err)
+void move_compares(const struct db *db, uint32_t number,
+	void (*fn)(const struct plan_compare *compare, void *arg), void *arg)
 {
 	const struct db_node *node = db_node_at(db, number);
-	struct compares compares = {.db = db, .fn = fn, .arg = arg};
+	struct compares compares = {db, fn, arg, node->n_groups > MOVE_GROUPS_MAX};
 
 	move_add_compares(&compares, node);
-	if (compares.n > MOVE_COMPARES_MAX)
-		return err_set(err, -E2BIG,
-			"%s is in too many groups to be given another manager (%u; to avoid this "
-			"limit, set %s and %s on the node itself)",
-			node->object.name, node->n_groups, DB_MANAGER, DB_CANDIDATES);
-	return 0;
 }

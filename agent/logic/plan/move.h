@@ -10,6 +10,9 @@
  *   key also their `noderange`, which tells whether the group exists and passes on its attributes.
  * - the same keys for collective.managercandidates.
  *
+ * A transaction has room for some hundred conditions. So for a node in more than MOVE_GROUPS_MAX groups, only the groups that
+ * provide a value are compared by themselves. One more condition says that nothing was written to any group.
+ *
  * Attributes that an expression refers to, and groups that a noderange names, are not covered: a
  * change of those at the same moment has the same effect as one a moment later.
  */
@@ -23,14 +26,14 @@
 
 struct plan_compare;
 
-/* Calls fn with each condition (PLAN_MOD of plan/plan.h); the keys are relative to the prefix and
+#define MOVE_GROUPS_MAX	  16
+#define MOVE_COMPARES_MAX (3 + 3 * MOVE_GROUPS_MAX)
+
+/* Calls fn with each condition (PLAN_MOD or PLAN_UNCHANGED of plan/plan.h); the keys are relative to the prefix and
  * valid during the call only. The conditions on the node's own keys come first, and no key comes
  * twice. Several nodes may share conditions on groups, so a transaction with several moves should
- * leave out repeated ones. -E2BIG: there are more than MOVE_COMPARES_MAX conditions, because the
- * node is in too many groups; drop those that fn got. fn NULL: only checks that. */
-#define MOVE_COMPARES_MAX 100
-int move_compares(const struct db *db, uint32_t node,
-	void (*fn)(const struct plan_compare *compare, void *arg), void *arg,
-	struct err *err) MUST_CHECK;
+ * leave out repeated ones. */
+void move_compares(const struct db *db, uint32_t node,
+	void (*fn)(const struct plan_compare *compare, void *arg), void *arg);
 
 #endif

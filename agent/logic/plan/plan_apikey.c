@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/keys.h"
+#include "plan/move.h"
 #include "plan/plan_private.h"
 
 static const char *const attributes[] = {APIKEY_HASH, APIKEY_ARMED, APIKEY_SEALED, APIKEY_TOKEN};
@@ -32,7 +33,8 @@ static char *origins(const struct db *db, uint32_t node)
 	return all;
 }
 
-/* If the value is inherited: the group that provides it, and those that could hide it. */
+/* If the value is inherited: the group that provides it, and those that could hide it. As for a move, one condition
+ * stands for many of these. */
 static void compare_groups(const struct db *db, struct unit *unit, uint32_t node, const char *name)
 {
 	const uint32_t *groups;
@@ -42,6 +44,11 @@ static void compare_groups(const struct db *db, struct unit *unit, uint32_t node
 	if (!db_node_value(db, node, name, &value) || !value.inherited)
 		return;
 	plan_compare_key(db, unit, KEY_GROUPS, db_group_name(db, value.group), "noderange");
+	if (n > MOVE_GROUPS_MAX) {
+		plan_compare_key(db, unit, KEY_GROUPS, db_group_name(db, value.group), name);
+		unit_compare(unit, PLAN_UNCHANGED, KEY_GROUPS, db_revision(db));
+		return;
+	}
 	for (size_t i = 0; i < n; i++) {
 		plan_compare_key(db, unit, KEY_GROUPS, db_group_name(db, groups[i]), name);
 		if (groups[i] == value.group)

@@ -161,10 +161,9 @@ static int plan_claim_work(
 	if (rc != 0)
 		return rc < 0 ? rc : WORK_NOTHING;
 	rc = plan_claim_check_candidates(plan, db, job, node, err);
-	if (rc == 0)
-		rc = move_compares(db, node, plan_claim_add_compare, unit, err);
 	if (rc < 0)
 		return rc;
+	move_compares(db, node, plan_claim_add_compare, unit);
 	unit_put_text(unit, unit_key(unit, KEY_NODES, job->object, DB_MANAGER),
 		plan_claim_member(plan, job));
 	return WORK_UNIT;

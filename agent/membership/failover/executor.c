@@ -437,6 +437,8 @@ static void compares_commit_new(struct compares *g)
 
 		if (g->at[g->n_old].kind == PLAN_EXISTS)
 			etcd_txn_if_create(g->txn, key, ETCD_GREATER, 0);
+		else if (g->at[g->n_old].kind == PLAN_UNCHANGED)
+			etcd_txn_if_unchanged(g->txn, key, revision);
 		else if (g->at[g->n_old].all)
 			etcd_txn_if_all_mod(g->txn, key, revision);
 		else
@@ -505,7 +507,6 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 	const char *name = node_scan_node_name(ex->last, move->node);
 	const struct orders *orders = ex->env->orders;
 	CLEANUP(freep) char *key = NULL;
-	struct err err = {""};
 	int64_t assigned = slot->sent[move->cause].assigned;
 	const struct history_count *pair = NULL;
 	uint32_t node;
@@ -513,13 +514,11 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 
 	if (!executor_still_wanted(ex, db, move, &node))
 		return SKIPPED;
-	if (move_compares(db, node, compares_add, g, &err) < 0) {
-		log_debug("failover", "not moving %s: %s", name, err.text);
-		compares_drop_new(g);
-		return SKIPPED;
+	move_compares(db, node, compares_add, g);
+	for (size_t i = g->n_old; i < g->n; i++) {
+		if (g->at[i].kind == PLAN_MOD)
+			assigned = MAX(assigned, g->at[i].revision);
 	}
-	for (size_t i = g->n_old; i < g->n; i++)
-		assigned = MAX(assigned, g->at[i].revision);
 	compares_add_order(g, KEY_DRAINS, to, orders_drain(orders, to));
 	if (move->cause == PLANNER_DRAINED)
 		compares_add_order(g, KEY_DRAINS, from, orders_drain(orders, from));

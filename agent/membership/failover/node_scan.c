@@ -27,7 +27,6 @@
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_progress.h"
-#include "plan/move.h"
 #include "record/history.h"
 #include "record/orders.h"
 
@@ -338,24 +337,10 @@ static int node_scan_begin(struct node_scan *s, const struct db *db, struct err 
 
 /* ---- the nodes ---- */
 
-/* node "": why names the node. */
 static void node_scan_note_invalid(struct node_scan *s, const char *node, const char *why)
 {
 	if (s->n_invalid++ == 0)
-		s->invalid = *node ? xasprintf("collective.managercandidates of %s: %s", node, why)
-				   : xstrdup(why);
-}
-
-/* A node that no transaction can move counts as one without candidates, so that nothing waits for
- * it. */
-static bool can_be_moved(struct node_scan *s, uint32_t node)
-{
-	struct err err = {""};
-
-	if (move_compares(s->db, node, NULL, NULL, &err) == 0)
-		return true;
-	node_scan_note_invalid(s, "", err.text);
-	return false;
+		s->invalid = xasprintf("collective.managercandidates of %s: %s", node, why);
 }
 
 /* The candidates as they are now. */
@@ -378,7 +363,7 @@ static const struct bitset *node_scan_candidates(struct node_scan *s, const stru
 
 	if (why)
 		node_scan_note_invalid(s, node->name, why);
-	return candidates && can_be_moved(s, node->number) ? candidates : NULL;
+	return candidates;
 }
 
 /* Returns the node's preferred manager, or PLANNER_NOBODY. One that is no candidate counts as a gap. */

@@ -107,9 +107,8 @@ const char *node_scan_node_name(const struct node_scan *scan, uint32_t node);
  * database) now. False: it is not, or the scan was of another database. */
 bool node_scan_is_candidate(
 	struct node_scan *scan, const struct db *db, uint32_t node, uint32_t member);
-/* How many of the scanned nodes count as without candidates because their candidates can't be used,
- * or because they are in too many groups to be moved (plan/move.h). *ret is the reason for the
- * first one, or "". */
+/* How many of the scanned nodes count as without candidates because their candidates can't be used.
+ * *ret is the reason for the first one, or "". */
 size_t node_scan_invalid(const struct node_scan *scan, const char **ret);
 const struct node_scan_named *node_scan_named(const struct node_scan *scan);
 const struct node_scan_gaps *node_scan_gaps(const struct node_scan *scan);

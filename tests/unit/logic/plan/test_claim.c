@@ -362,7 +362,7 @@ START_TEST(each_node_of_a_stopped_claim_has_a_reason)
 }
 END_TEST
 
-START_TEST(a_node_in_too_many_groups_says_so)
+START_TEST(a_node_in_many_groups_is_claimed)
 {
 	WORLD(w, m);
 	CLEANUP(plan_freep) struct plan *plan = NULL;
@@ -377,7 +377,7 @@ START_TEST(a_node_in_too_many_groups_says_so)
 	plan = claim(m.db, "n1", "m1");
 	world_run(&w, &m, plan);
 	said = ends(plan);
-	ck_assert_msg(text_starts(said, "n1 failed n1 is in too many groups"), "%s", said);
+	ck_assert_str_eq(said, "n1 claimed");
 }
 END_TEST
 
@@ -396,7 +396,7 @@ static Suite *suite(void)
 	tcase_add_test(tc, one_of_two_claims_of_a_node_succeeds);
 	tcase_add_loop_test(tc, two_claims_of_many_nodes_share_them, 0, 50);
 	tcase_add_test(tc, each_node_of_a_stopped_claim_has_a_reason);
-	tcase_add_test(tc, a_node_in_too_many_groups_says_so);
+	tcase_add_test(tc, a_node_in_many_groups_is_claimed);
 	suite_add_tcase(s, tc);
 	return s;
 }

@@ -5,7 +5,6 @@
 #include "config.h"
 #include "plan/move.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -31,6 +30,7 @@ struct said {
 	char *keys[MOVE_COMPARES_MAX];
 	int64_t revisions[MOVE_COMPARES_MAX];
 	size_t n;
+	int64_t groups_unchanged; /* since this revision; 0: there is no such condition */
 };
 
 static void note(const struct plan_compare *compare, void *arg)
@@ -38,6 +38,11 @@ static void note(const struct plan_compare *compare, void *arg)
 	struct said *said = arg;
 	int64_t revision;
 
+	if (compare->kind == PLAN_UNCHANGED) {
+		ck_assert_str_eq(compare->key, "groups/");
+		said->groups_unchanged = compare->revision;
+		return;
+	}
 	ck_assert_uint_lt(said->n, MOVE_COMPARES_MAX);
 	ck_assert_int_eq(compare->kind, PLAN_MOD);
 	(void)db_raw(said->db, compare->key, &revision);
@@ -60,7 +65,7 @@ static const char *compares_of(const struct db *db, const char *node)
 	static char text[4096];
 	CLEANUP(said_done) struct said said = {.db = db};
 
-	ck_assert_int_eq(move_compares(db, number(db, node), note, &said, NULL), 0);
+	move_compares(db, number(db, node), note, &said);
 	text[0] = '\0';
 	for (size_t i = 0; i < said.n; i++) {
 		size_t len = strlen(text);
@@ -139,23 +144,27 @@ START_TEST(invalid_keys_are_compared_too)
 }
 END_TEST
 
-START_TEST(a_node_in_too_many_groups_is_refused)
+/* Gives n1 the groups of the list, after so many that do not exist. */
+static void put_groups(struct db *db, unsigned others, const char *last)
+{
+	CLEANUP(buf_done) struct buf list = BUF_INIT(65536);
+
+	for (unsigned i = 0; i < others; i++)
+		ck_assert_int_eq(buf_printf(&list, "g%u,", i), 0);
+	ck_assert_int_eq(buf_str(&list, last), 0);
+	test_put(db, "nodes/n1/groups", buf_cstr(&list));
+}
+
+START_TEST(of_many_groups_only_the_source_is_compared_by_itself)
 {
 	CLEANUP(db_freep) struct db *db = db_new(1);
-	CLEANUP(said_done) struct said said = {.db = db}, refused = {.db = db};
-	CLEANUP(buf_done) struct buf list = BUF_INIT(4096);
-	struct err err = {""};
 
-	for (unsigned i = 0; i < 60; i++)
-		ck_assert_int_eq(buf_printf(&list, "%sg%u", i ? "," : "", i), 0);
-	test_put(db, "nodes/n1/groups", buf_cstr(&list));
-	test_put(db, "groups/everything/" MANAGER, "m1");
-	test_put(db, "groups/everything/" CANDIDATES, "m1");
-	ck_assert_int_eq(move_compares(db, number(db, "n1"), note, &refused, &err), -E2BIG);
-	ck_assert_ptr_nonnull(strstr(err.text, "n1 is in too many groups"));
-	test_put(db, "nodes/n1/" CANDIDATES, "m1");
-	ck_assert_int_eq(move_compares(db, number(db, "n1"), note, &said, &err), 0);
-	ck_assert_uint_eq(said.n, 3 + 60 + 1);
+	put_groups(db, 5000, "a");
+	test_put(db, "groups/a/noderange", "");
+	test_put(db, "groups/a/" CANDIDATES, "m1");
+	ck_assert_str_eq(compares_of(db, "n1"),
+		"nodes/n1/" MANAGER "=0 nodes/n1/" CANDIDATES "=0 nodes/n1/groups=1 "
+		"groups/a/" CANDIDATES "=3 groups/a/noderange=2");
 }
 END_TEST
 
@@ -167,7 +176,7 @@ static const char *const keys[] = {"nodes/n1/groups", "nodes/n1/" MANAGER, "node
 	"groups/everything/" MANAGER, "groups/everything/" CANDIDATES};
 static const char *const lists[] = {"a,b", "b,a", "b", "", "everything,a", "a,everything,b", "a"};
 
-static void change_something(struct db *db, uint64_t *seed)
+static void change_something(struct db *db, uint64_t *seed, unsigned other_groups)
 {
 	const char *key = keys[test_pick(seed, ARRAY_SIZE(keys))];
 	char value[16];
@@ -178,7 +187,7 @@ static void change_something(struct db *db, uint64_t *seed)
 	}
 	snprintf(value, sizeof(value), "m%u", test_pick(seed, 3));
 	if (text_eq(key, "nodes/n1/groups"))
-		test_put(db, key, lists[test_pick(seed, ARRAY_SIZE(lists))]);
+		put_groups(db, other_groups, lists[test_pick(seed, ARRAY_SIZE(lists))]);
 	else if (text_eq(strrchr(key, '/'), "/noderange"))
 		test_put(db, key, test_pick(seed, 2) ? "" : "n9");
 	else
@@ -208,6 +217,13 @@ static bool all_hold(const struct db *db, const struct said *said)
 		if (revision != said->revisions[i])
 			return false;
 	}
+	for (size_t i = 0; i < ARRAY_SIZE(keys) && said->groups_unchanged; i++) {
+		int64_t revision;
+
+		if (text_starts(keys[i], "groups/") && db_raw(db, keys[i], &revision) &&
+			revision > said->groups_unchanged)
+			return false;
+	}
 	return true;
 }
 
@@ -215,6 +231,7 @@ START_TEST(no_change_of_manager_or_candidates_goes_unnoticed)
 {
 	CLEANUP(db_freep) struct db *db = db_new(1);
 	uint64_t seed = (uint64_t)_i + 1;
+	const unsigned other_groups = _i % 2 ? MOVE_GROUPS_MAX : 0;
 	unsigned changed = 0, unchanged = 0;
 
 	for (unsigned round = 0; round < 3000; round++) {
@@ -222,13 +239,13 @@ START_TEST(no_change_of_manager_or_candidates_goes_unnoticed)
 		char before[2100], after[2100];
 		uint32_t node;
 
-		change_something(db, &seed);
+		change_something(db, &seed, other_groups);
 		if (!db_node_find(db, "n1", &node))
 			continue;
-		ck_assert_int_eq(move_compares(db, node, note, &said, NULL), 0);
+		move_compares(db, node, note, &said);
 		outcome_of(db, before);
 		for (unsigned i = test_pick(&seed, 3) + 1; i > 0; i--)
-			change_something(db, &seed);
+			change_something(db, &seed, other_groups);
 		outcome_of(db, after);
 		/* a node that has its own manager and only loses its `groups` is foreign hands'
 		 * work: what is left of it then does no harm */
@@ -254,7 +271,7 @@ static Suite *suite(void)
 	tcase_add_test(tc, inherited_values_are_compared_up_to_their_source);
 	tcase_add_test(tc, missing_values_are_compared_in_all_groups);
 	tcase_add_test(tc, invalid_keys_are_compared_too);
-	tcase_add_test(tc, a_node_in_too_many_groups_is_refused);
+	tcase_add_test(tc, of_many_groups_only_the_source_is_compared_by_itself);
 	tcase_add_loop_test(tc, no_change_of_manager_or_candidates_goes_unnoticed, 0, 10);
 	suite_add_tcase(s, tc);
 	return s;

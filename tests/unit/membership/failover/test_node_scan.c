@@ -373,7 +373,7 @@ START_TEST(a_new_database_restarts_the_scan)
 }
 END_TEST
 
-START_TEST(a_node_in_too_many_groups_is_reported_and_stays)
+START_TEST(a_node_in_many_groups_moves)
 {
 	char groups[1024] = "g1";
 	const char *why;
@@ -386,11 +386,9 @@ START_TEST(a_node_in_too_many_groups_is_reported_and_stays)
 	world_nodes(2, 2, groups, "mgt2", "mgt3");
 	world_gone("mgt2");
 	run_scan(NULL);
-	ck_assert_uint_eq(moves(), 1);
-	ck_assert_str_eq(target("n2"), "mgt3");
-	ck_assert_uint_eq(count("mgt2", PLANNER_FIXED), 1);
-	ck_assert_uint_eq(node_scan_invalid(scan, &why), 1);
-	ck_assert_msg(strstr(why, "n1 is in too many groups"), "%s", why);
+	ck_assert_uint_eq(moves(), 2);
+	ck_assert_str_eq(target("n1"), "mgt3");
+	ck_assert_uint_eq(node_scan_invalid(scan, &why), 0);
 	finish();
 }
 END_TEST
@@ -463,7 +461,7 @@ TCase *node_scan_case(void)
 	tcase_add_test(t, invalid_candidates_are_reported);
 	tcase_add_test(t, balancing_respects_the_limit_of_moves);
 	tcase_add_test(t, a_new_database_restarts_the_scan);
-	tcase_add_test(t, a_node_in_too_many_groups_is_reported_and_stays);
+	tcase_add_test(t, a_node_in_many_groups_moves);
 	tcase_add_test(t, nodes_that_need_confluent_3_are_named_and_kept_from_4);
 	return t;
 }
