@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -18,6 +19,7 @@
 #define ATTRIBUTE_DEPTH 3	    /* in main.json */
 #define SEALED		"sealed:1:" /* and the id of the key, as in trust/seal.h */
 #define KEY_IDS		"key_ids"
+#define PART		".part" /* after the name of a file that is not in its place yet */
 
 /* ---- printing ---- */
 
@@ -299,6 +301,54 @@ char *dump_files_yaml_path(const char *path)
 	return xasprintf("%.*syaml", (int)(strlen(path) - strlen("json")), path);
 }
 
+static char *part_path(const char *folder, const char *name)
+{
+	return xasprintf("%s/%s" PART, folder, name);
+}
+
+/* False: the parts in the folder are those of a dump whose database has not replaced the earlier one. */
+static bool parts_are_committed(const char *folder)
+{
+	for (size_t i = 0; i < DUMP_DATABASES; i++) {
+		CLEANUP(freep) char *part = part_path(folder, dump_files_names[i]);
+
+		if (!file_is_missing(part))
+			return false;
+	}
+	return true;
+}
+
+char *dump_files_path(const char *folder, const char *name)
+{
+	CLEANUP(freep) char *part = part_path(folder, name);
+	struct stat st;
+
+	if (stat(part, &st) < 0 || !parts_are_committed(folder))
+		return file_join(folder, name);
+	return st.st_size ? TAKE(part) : NULL;
+}
+
+/* Puts the parts of a committed dump in their places, or removes those of another. The database's part goes last, because
+ * without it the others would count as committed. */
+static int parts_settle(const char *folder, struct err *err)
+{
+	int rc = 0;
+
+	for (size_t i = DUMP_FILES; i-- > 0 && rc == 0;) {
+		CLEANUP(freep) char *path = file_join(folder, dump_files_names[i]);
+		CLEANUP(freep) char *part = part_path(folder, dump_files_names[i]);
+		CLEANUP(freep) char *valid = dump_files_path(folder, dump_files_names[i]);
+
+		if (!valid)
+			rc = file_remove(path, err);
+		else if (text_eq(valid, part))
+			rc = file_rename(part, path, err);
+		if (rc == 0)
+			rc = file_remove(part, err);
+	}
+	return rc;
+}
+
 static const char *dump_files_name(const struct dump_files *f)
 {
 	if (f->config)
@@ -344,15 +394,15 @@ static int print_main(struct buf *b, const struct dump_files *f)
 	return rc == 0 ? buf_str(b, "\n}\n") : rc;
 }
 
-/* value NULL: removes the file of an earlier backup. */
+/* Writes the part of that file. value NULL: it is empty, and so removes the file of an earlier backup. */
 static int write_small(const char *folder, const char *name, const json *value, struct err *err)
 {
-	CLEANUP(freep) char *path = file_join(folder, name);
+	CLEANUP(freep) char *path = part_path(folder, name);
 	CLEANUP(buf_wipe) struct buf b = BUF_INIT(SMALL_MAX);
 	int rc;
 
 	if (!value)
-		return file_remove(path, err);
+		return file_replace(path, "", 0, 0600, err);
 	rc = dump_files_print(&b, value, 0, false);
 	if (rc == 0)
 		rc = buf_str(&b, "\n");
@@ -432,29 +482,28 @@ static int check_no_rival(const struct dump_files *f, const char *folder, struct
 	return 0;
 }
 
-/* main.json is the largest file and the most likely to fail, so it is written first; it is renamed last. */
+/* The part of main.json comes first, and its rename commits the dump: see dump_files.h. */
 static int dump_files_write_all(const struct dump_files *f, const struct buf *main_text,
 	const char *folder, const json *members, const json *keys, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(folder, dump_files_name(f));
-	CLEANUP(freep) char *aside = xasprintf("%s.part", path);
-	int rc = file_replace(aside, main_text->data, main_text->len, 0600, err);
+	CLEANUP(freep) char *part = part_path(folder, dump_files_name(f));
+	int rc = file_replace(part, main_text->data, main_text->len, 0600, err);
 
-	if (rc < 0)
-		return rc;
-	if (keys)
+	if (rc == 0 && keys)
 		rc = write_keys(f, folder, keys, err);
 	if (rc == 0)
 		rc = write_small(folder, DUMP_GLOBALS, f->globals, err);
 	if (rc == 0)
 		rc = write_small(folder, DUMP_COLLECTIVE, members, err);
-	if (rc == 0 && rename(aside, path) < 0)
+	if (rc == 0 && rename(part, path) < 0)
 		rc = err_errno(err, -errno, "cannot write %s", path);
-	if (rc < 0) {
-		unlink(aside);
-		return rc;
-	}
-	return file_sync_folder(folder, err);
+	if (rc == 0)
+		rc = file_sync_folder(folder, err);
+	if (rc == 0)
+		return parts_settle(folder, err);
+	(void)parts_settle(folder, NULL);
+	return rc;
 }
 
 int dump_files_write(struct dump_files *f, const char *folder, const json *members,
@@ -472,6 +521,8 @@ int dump_files_write(struct dump_files *f, const char *folder, const json *membe
 	if (rc < 0)
 		return err_errno(err, rc, "cannot write %s", path);
 	rc = file_make_folder(folder, 0700, err);
+	if (rc == 0)
+		rc = parts_settle(folder, err);
 	if (rc == 0)
 		rc = check_no_rival(f, folder, err);
 	if (rc == 0 && !keys && !f->config)

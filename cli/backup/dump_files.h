@@ -9,8 +9,9 @@
  * attribute_is_config() holds, id.index only where an expression may use it, no "nodes" in groups, and of users and user
  * groups only "role". A restore keeps everything else.
  *
- * Each file is written under a temporary name, synced, and renamed. main.json is renamed last: if it exists, the
- * other files are from the same backup or from a newer one. Only the owner can read the files.
+ * A backup replaces an earlier one as a whole, also if the power fails. All files are first written as NAME.part, main.json
+ * before the others. Its rename commits the backup: from then on each remaining part stands for its file, and an empty part
+ * for none. The next dump into the folder puts such parts in place. Only the owner can read the files.
  */
 #ifndef CLI_DUMP_FILES_H
 #define CLI_DUMP_FILES_H
@@ -39,6 +40,9 @@
 extern const char *const dump_files_names[DUMP_FILES];
 /* Returns the path that confluentdbutil gives such a file in YAML. The caller frees it. */
 char *dump_files_yaml_path(const char *path);
+/* Returns the path at which a reader finds that file of the backup, if it exists. The caller frees it. NULL: the file of that
+ * name is left from an earlier backup. */
+char *dump_files_path(const char *folder, const char *name);
 
 struct dump_files;
 

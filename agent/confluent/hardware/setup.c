@@ -19,7 +19,6 @@
 #include "wire/confluent_folder.h"
 
 #define DROPIN	       "/etc/systemd/system/confluent.service.d/collective.conf"
-#define DROPIN_SOCKET  RUNDIR "/confluent-hardware/run/api.sock"
 #define DROPIN_FOLLOWS "\n# mode: following\n"
 /* The drop-ins of all releases have this line. */
 #define DROPIN_BIND "\nBindPaths=/run/confluent-hardware/run:/run/confluent\n"
@@ -29,7 +28,7 @@
 
 static bool setup_is_confluent(const struct conf *conf)
 {
-	return text_eq(conf->hardware.socket, DROPIN_SOCKET);
+	return text_eq(conf->hardware.socket, SETUP_SOCKET);
 }
 
 bool setup_exists(const struct conf *conf)
@@ -83,6 +82,12 @@ static int setup_check_dropin(bool follows, struct err *err)
 	return 0;
 }
 
+/* systemd removes the folder of the socket whenever confluent has ended. */
+bool setup_follower_is_down(void)
+{
+	return file_is_missing(SETUP_SOCKET) && setup_check_dropin(true, NULL) == 0;
+}
+
 /* Confluent makes its socket anew at each start, before it opens consoles. So this also shows a restart while the agent was
  * away. */
 usec_t setup_confluent_started(const char *socket, uid_t *ret_user)
@@ -113,7 +118,7 @@ void setup_rehearse(const char *config_dir, int port, struct setup_rehearsal *re
 
 	*ret = (struct setup_rehearsal){.port_closed = false};
 	/* Without its drop-in, only the socket shows that a confluent is fed. */
-	if (!follows && !file_exists(DROPIN_SOCKET))
+	if (!follows && !file_exists(SETUP_SOCKET))
 		return;
 	/* Where confluent is not installed, `enable` can't help. */
 	if (unit_user_find("", "confluent.service", &uid, &gid) < 0)

@@ -13,6 +13,9 @@
 #include "base/err.h"
 #include "base/usec.h"
 
+/* Where commands of the agent reach a confluent that `enable` has set up. */
+#define SETUP_SOCKET RUNDIR "/confluent-hardware/run/api.sock"
+
 struct conf;
 struct worker;
 
@@ -31,6 +34,8 @@ struct setup_rehearsal {
 
 /* False: confluent's socket or folder is not where `enable` puts it, so the rehearsal does not apply. */
 bool setup_can_rehearse(const struct conf *conf);
+/* True: confluent is set up to follow, and so its cfg/ is meant to be a cache, but it does not run. Blocks on the disk. */
+bool setup_follower_is_down(void);
 /* Blocks on the disk and on the name service. Any thread may call it. */
 void setup_rehearse(const char *config_dir, int port, struct setup_rehearsal *ret);
 

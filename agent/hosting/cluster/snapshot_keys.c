@@ -1,6 +1,7 @@
 #include "config.h"
 #include "cluster/snapshot_keys.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/file.h"
@@ -29,20 +30,32 @@ struct saving {
 	struct keyset *set;
 };
 
+/* -EBADMSG: the file was read, but has no keys. */
+static int snapshot_keys_read(
+	const char *path, struct buf *text, struct keyset *set, struct err *err)
+{
+	CLEANUP(keyset_freep) struct keyset *kept = NULL;
+	CLEANUP(json_wipep) json *object = NULL;
+	const char *collective, *cryptkey;
+	const int rc = file_read(path, text, err);
+
+	if (rc < 0)
+		return rc == -EMSGSIZE ? -EBADMSG : rc;
+	if (json_parse(buf_cstr(text), text->len, &object, NULL) < 0 ||
+		json_str(object, "collective", &collective, NULL) < 0 ||
+		json_str(object, "cryptkey", &cryptkey, NULL) < 0 ||
+		keyset_unlock(collective, cryptkey, NULL, &kept, NULL) < 0)
+		return -EBADMSG;
+	keyset_add(set, kept);
+	return 0;
+}
+
 void snapshot_keys_load(const char *config_dir, struct keyset *set)
 {
 	CLEANUP(freep) char *path = file_join(config_dir, INSTALL_SNAPSHOT_KEYS);
 	CLEANUP(buf_wipe) struct buf text = BUF_INIT(FILE_MAX);
-	CLEANUP(keyset_freep) struct keyset *kept = NULL;
-	CLEANUP(json_wipep) json *object = NULL;
-	const char *collective, *cryptkey;
 
-	if (file_read(path, &text, NULL) == 0 &&
-		json_parse(buf_cstr(&text), text.len, &object, NULL) == 0 &&
-		json_str(object, "collective", &collective, NULL) == 0 &&
-		json_str(object, "cryptkey", &cryptkey, NULL) == 0 &&
-		keyset_unlock(collective, cryptkey, NULL, &kept, NULL) == 0)
-		keyset_add(set, kept);
+	(void)snapshot_keys_read(path, &text, set, NULL);
 }
 
 static int saving_run(void *data, struct err *err)
@@ -52,16 +65,20 @@ static int saving_run(void *data, struct err *err)
 	CLEANUP(buf_wipe) struct buf old = BUF_INIT(FILE_MAX);
 	CLEANUP(secret_freep) char *cryptkey = NULL;
 	CLEANUP(secret_freep) char *text = NULL;
-	int rc;
+	CLEANUP(freep) char *damaged = xasprintf("%s.damaged", path);
+	int rc = snapshot_keys_read(path, &old, s->set, err);
 
-	snapshot_keys_load(s->config_dir, s->set);
-	rc = keyset_lock(s->set, NULL, &cryptkey, err);
+	/* The file may be all that opens earlier backups, so one that can't be read is not overwritten. */
+	if (rc == -EBADMSG)
+		rc = file_rename(path, damaged, err);
+	if (rc == 0 || rc == -ENOENT)
+		rc = keyset_lock(s->set, NULL, &cryptkey, err);
 	if (rc < 0)
 		return rc;
 	/* neither has characters that JSON must escape */
 	text = xasprintf(
 		"{\"collective\": \"%s\", \"cryptkey\": \"%s\"}\n", s->collective, cryptkey);
-	if (file_read(path, &old, NULL) == 0 && text_eq(buf_cstr(&old), text))
+	if (text_eq(buf_cstr(&old), text))
 		return 0;
 	return file_replace(path, text, strlen(text), 0600, err);
 }

@@ -4,14 +4,17 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "conf/conf.h"
 #include "etcd/client.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
 #include "io/loop.h"
 #include "log/report.h"
 #include "member/state.h"
+#include "store/store.h"
 
 #define SAVE_FIRST  USEC_PER_SEC
 #define SAVE_PERIOD (15 * USEC_PER_SEC)
@@ -143,6 +146,33 @@ void cluster_identity_save(struct cluster_identity *cluster)
 		cluster->known = now;
 }
 
+/* The cache names its etcd, too, and so stands in for a damaged file. Reading that blocks, but only this once: no replica
+ * exists yet, and later members of this agent get what is saved here. */
+static void cluster_identity_load(struct cluster_identity *cluster, const struct runtime *rt)
+{
+	CLEANUP(freep) char *folder = file_join(rt->conf->paths.state_dir, STORE_FOLDER);
+	struct err damage, err;
+	struct store_mark mark;
+
+	if (state_etcd(cluster->state, cluster->collective_id, &cluster->known, &damage) == 0)
+		return;
+	if (store_load(folder, rt->identity->bundle->id, NULL, NULL, &mark, NULL) < 0 ||
+		!mark.cluster_id) {
+		if (!cluster->why)
+			cluster->why = xasprintf("etcd may have gone back: %s, and there is no "
+						 "cache to compare etcd with",
+				damage.text);
+		return;
+	}
+	log_warning(
+		"state", "%s: taking etcd's cluster ID and revision from the cache", damage.text);
+	cluster->known = (struct state_etcd){.cluster_id = mark.cluster_id,
+		.revision = mark.revision,
+		.raft_term = mark.raft_term};
+	if (state_save_etcd(cluster->state, cluster->collective_id, &cluster->known, &err) < 0)
+		log_warning("state", "%s", err.text);
+}
+
 int cluster_identity_new(struct cluster_identity **ret,
 	const struct cluster_identity_config *config, struct err *err)
 {
@@ -169,8 +199,8 @@ int cluster_identity_new(struct cluster_identity **ret,
 		if (rc == 0)
 			rc = state_save_etcd(cluster->state, cluster->collective_id, NULL, err);
 	} else {
-		cluster->known = state_etcd(cluster->state, cluster->collective_id);
 		cluster->why = state_hold(cluster->state, cluster->collective_id);
+		cluster_identity_load(cluster, config->rt);
 	}
 	if (rc < 0) {
 		cluster_identity_free(cluster);

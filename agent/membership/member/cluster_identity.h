@@ -11,7 +11,7 @@
  * When etcd was rolled back (restored from a backup, or created anew), the member is put on hold:
  * `held` is called once, and the reason is kept on disk until the administrator runs `collective
  * adopt`. An endpoint of another cluster needs no hold: the client does not use such endpoints at
- * all.
+ * all. A member is also on hold if what it had remembered is damaged, and it has no cache.
  */
 #ifndef MEMBER_CLUSTER_IDENTITY_H
 #define MEMBER_CLUSTER_IDENTITY_H

@@ -28,6 +28,7 @@ struct state_file {
 	bool written; /* `text` is the newest contents; false: they must be read from disk */
 	char *text;   /* NULL: the file was removed */
 	bool trouble; /* the last write failed */
+	bool durable; /* it is needed after a power cut, so it is synced */
 };
 
 struct state {
@@ -104,30 +105,36 @@ static int read_boot_id(struct state *state, struct err *err)
 	return rc;
 }
 
-/* False: the file is missing, empty or not a text. */
-static bool state_load(const struct state_file *file, struct buf *b)
+/* -ENOENT: there is no such file. -EBADMSG: it can't be read, or is not a line of text. */
+static int state_load(const struct state_file *file, struct buf *b)
 {
-	int rc = file->written ? buf_str(b, file->text ? file->text : "")
-			       : file_read(file->path, b, NULL);
+	int rc;
 
-	return rc == 0 && b->len && strlen(b->data) == b->len;
+	if (file->written && !file->text)
+		return -ENOENT;
+	rc = file->written ? buf_str(b, file->text) : file_read(file->path, b, NULL);
+	if (rc == -ENOENT)
+		return rc;
+	if (rc < 0 || !b->len || strlen(b->data) != b->len || b->data[b->len - 1] != '\n')
+		return -EBADMSG;
+	return 0;
 }
 
 int state_open(struct state **ret, const char *folder, struct err *err)
 {
 	struct state *state = xcalloc(1, sizeof(*state));
-	CLEANUP(buf_done) struct buf old_leases = BUF_INIT(STATE_MAX);
 	int rc;
 
 	state->lock = state->file_lock = -1;
 	state->folder = xstrdup(folder);
 	state->lease = (struct state_file){.what = "the lease", .path = file_join(folder, "lease")};
-	state->etcd =
-		(struct state_file){.what = "etcd's cluster ID", .path = file_join(folder, "etcd")};
-	state->hold =
-		(struct state_file){.what = "the hold state", .path = file_join(folder, "hold")};
-	state->old_leases = (struct state_file){
-		.what = "the etcd recovery state", .path = file_join(folder, "old-leases")};
+	state->etcd = (struct state_file){
+		.what = "etcd's cluster ID", .path = file_join(folder, "etcd"), .durable = true};
+	state->hold = (struct state_file){
+		.what = "the hold state", .path = file_join(folder, "hold"), .durable = true};
+	state->old_leases = (struct state_file){.what = "the etcd recovery state",
+		.path = file_join(folder, "old-leases"),
+		.durable = true};
 	rc = file_make_folder(folder, 0700, err);
 	if (rc == 0)
 		rc = take_lock(state, err);
@@ -138,7 +145,7 @@ int state_open(struct state **ret, const char *folder, struct err *err)
 		return rc;
 	}
 	drop_copied_lease(state);
-	state->has_old_leases = state_load(&state->old_leases, &old_leases);
+	state->has_old_leases = !file_is_missing(state->old_leases.path);
 	*ret = state;
 	return 0;
 }
@@ -172,13 +179,16 @@ void state_close(struct state *state)
 /* A file that the worker writes, or removes when text is NULL. */
 struct state_write {
 	char *path, *text;
+	bool durable;
 	struct state *state; /* this and `file` are for the loop's thread only */
 	struct state_file *file;
 };
 
-static int write_now(const char *path, const char *text, struct err *err)
+static int write_now(const char *path, const char *text, bool durable, struct err *err)
 {
-	/* state.h says why these files need no fsync */
+	if (durable)
+		return text ? file_replace(path, text, strlen(text), 0600, err)
+			    : file_remove(path, err);
 	return text ? file_replace_unsynced(path, text, strlen(text), 0600, err)
 		    : file_remove_unsynced(path, err);
 }
@@ -187,7 +197,7 @@ static int state_write_run(void *data, struct err *err)
 {
 	const struct state_write *write = data;
 
-	return write_now(write->path, write->text, err);
+	return write_now(write->path, write->text, write->durable, err);
 }
 
 static void state_write_free(void *data)
@@ -229,13 +239,14 @@ static int state_save(
 	struct state_write *write;
 
 	if (!state->worker)
-		return write_now(file->path, text, err);
+		return write_now(file->path, text, file->durable, err);
 	free(file->text);
 	file->text = xstrdup_null(text);
 	file->written = true;
 	write = xcalloc(1, sizeof(*write));
 	write->path = xstrdup(file->path);
 	write->text = xstrdup_null(text);
+	write->durable = file->durable;
 	write->state = state;
 	write->file = file;
 	worker_submit(
@@ -258,9 +269,9 @@ void state_mirror_lease(struct state *state, const char *socket)
 	if (fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
 		(stat(state->lease.path, &own) < 0 || own.st_mtime < st.st_mtime) &&
 		file_read_fd(fd, state->mirror.path, &b, NULL) == 0)
-		(void)!write_now(state->lease.path, buf_cstr(&b), NULL);
-	else if (state_load(&state->lease, &b))
-		(void)!write_now(state->mirror.path, b.data, NULL);
+		(void)!write_now(state->lease.path, buf_cstr(&b), false, NULL);
+	else if (state_load(&state->lease, &b) == 0)
+		(void)!write_now(state->mirror.path, b.data, false, NULL);
 }
 
 void state_write_beside(struct state *state, struct loop *loop, struct worker *worker)
@@ -275,24 +286,24 @@ void state_write_directly(struct state *state)
 	report_free(TAKE(state->report));
 }
 
-/* Reads one line of exactly n fields separated by single blanks. False for anything else, which the
- * callers treat like a missing file. */
-static bool read_fields(const struct state_file *file, struct buf *b, char *fields[], size_t n)
+/* Reads one line of exactly n fields separated by single blanks. Fails as state_load(). */
+static int read_fields(const struct state_file *file, struct buf *b, char *fields[], size_t n)
 {
+	const int rc = state_load(file, b);
 	char *at;
 
-	if (!state_load(file, b) || b->data[b->len - 1] != '\n')
-		return false;
+	if (rc < 0)
+		return rc;
 	b->data[b->len - 1] = '\0';
 	at = b->data;
 	for (size_t i = 0; i < n; i++) {
 		fields[i] = at;
 		at = strchr(at, i + 1 < n ? ' ' : '\0');
 		if (!at)
-			return false;
+			return -EBADMSG;
 		*at++ = '\0';
 	}
-	return strchr(fields[n - 1], ' ') == NULL;
+	return strchr(fields[n - 1], ' ') ? -EBADMSG : 0;
 }
 
 struct state_lease state_lease(
@@ -302,7 +313,7 @@ struct state_lease state_lease(
 	char *fields[FIELDS_MAX];
 	struct state_lease lease = {0};
 
-	if (!read_fields(&state->lease, &b, fields, 5) || !text_eq(fields[0], state->boot_id) ||
+	if (read_fields(&state->lease, &b, fields, 5) < 0 || !text_eq(fields[0], state->boot_id) ||
 		!text_eq(fields[1], collective_id) || !text_eq(fields[2], name) ||
 		num_i64_range(fields[3], 1, INT64_MAX, &lease.id) < 0 ||
 		num_i64_range(fields[4], 1, INT32_MAX, &lease.ttl) < 0)
@@ -323,18 +334,24 @@ int state_save_lease(struct state *state, const char *collective_id, const char 
 	return state_save(state, &state->lease, text, err);
 }
 
-struct state_etcd state_etcd(const struct state *state, const char *collective_id)
+int state_etcd(const struct state *state, const char *collective_id, struct state_etcd *ret,
+	struct err *err)
 {
 	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
-	struct state_etcd etcd = {0};
+	struct state_etcd etcd = {};
 	char *fields[FIELDS_MAX];
+	const int rc = read_fields(&state->etcd, &b, fields, 4);
 
-	if (!read_fields(&state->etcd, &b, fields, 4) || !text_eq(fields[0], collective_id) ||
-		num_u64(fields[1], &etcd.cluster_id) < 0 ||
+	*ret = (struct state_etcd){};
+	if (rc == -ENOENT)
+		return 0;
+	if (rc < 0 || num_u64(fields[1], &etcd.cluster_id) < 0 ||
 		num_i64_range(fields[2], 0, INT64_MAX, &etcd.revision) < 0 ||
 		num_u64(fields[3], &etcd.raft_term) < 0)
-		etcd = (struct state_etcd){0};
-	return etcd;
+		return err_set(err, -EBADMSG, "%s is empty or can't be read", state->etcd.path);
+	if (text_eq(fields[0], collective_id))
+		*ret = etcd;
+	return 0;
 }
 
 int state_save_etcd(struct state *state, const char *collective_id, const struct state_etcd *etcd,
@@ -367,14 +384,19 @@ int state_save_old_leases(struct state *state, bool old, struct err *err)
 char *state_hold(const struct state *state, const char *collective_id)
 {
 	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
-	char *blank;
+	const int rc = state_load(&state->hold, &b);
+	char *blank = NULL;
 
-	if (!state_load(&state->hold, &b))
+	if (rc == -ENOENT)
 		return NULL;
-	b.data[strcspn(b.data, "\n")] = '\0';
-	blank = strchr(b.data, ' ');
+	if (rc == 0) {
+		b.data[strcspn(b.data, "\n")] = '\0';
+		blank = strchr(b.data, ' ');
+	}
 	if (!blank)
-		return NULL;
+		return xasprintf("etcd may have gone back: %s, which had the details, is empty or "
+				 "can't be read",
+			state->hold.path);
 	*blank = '\0';
 	return text_eq(b.data, collective_id) ? xstrdup(blank + 1) : NULL;
 }

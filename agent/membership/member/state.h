@@ -7,9 +7,8 @@
  * The lease is valid for this boot of the machine and not in a copy of the folder; without a valid lease file the member gets
  * a new lease. Each file names its collective; the file of another collective is ignored.
  *
- * Nothing here is fsynced. After a power failure the lease is worthless anyway. An outdated etcd
- * file, or a hold that reappears after the administrator ended it, only makes the agent ask the
- * administrator again.
+ * The lease is worthless after a power cut, so only the other files are synced. One of these that is empty or can't be read
+ * does not count as missing: release 0.9.0 did not sync them, and a member without them would accept any etcd.
  */
 #ifndef MEMBER_STATE_H
 #define MEMBER_STATE_H
@@ -56,13 +55,15 @@ struct state_lease state_lease(
 int state_save_lease(struct state *state, const char *collective_id, const char *name,
 	const struct state_lease *lease, struct err *err) MUST_CHECK;
 
-struct state_etcd state_etcd(const struct state *state, const char *collective_id);
+/* *ret is all 0 if nothing is saved for this collective. -EBADMSG: the file exists, but what it had is lost. */
+int state_etcd(const struct state *state, const char *collective_id, struct state_etcd *ret,
+	struct err *err) MUST_CHECK;
 /* etcd NULL removes the file. */
 int state_save_etcd(struct state *state, const char *collective_id, const struct state_etcd *etcd,
 	struct err *err) MUST_CHECK;
 
-/* Why the member is on hold (member/member.h), or NULL; the caller frees the text. Saving NULL ends
- * the hold. */
+/* Why the member is on hold (member/member.h), or NULL; the caller frees the text. A damaged file is a hold,
+ * too. Saving NULL ends the hold. */
 char *state_hold(const struct state *state, const char *collective_id);
 int state_save_hold(struct state *state, const char *collective_id, const char *why,
 	struct err *err) MUST_CHECK;

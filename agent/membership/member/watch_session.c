@@ -19,8 +19,7 @@
 #include "member/cluster_identity.h"
 #include "member/state.h"
 #include "model/keys.h"
-
-#define COPY_FOLDER "copy"
+#include "store/store.h"
 
 struct watch_session {
 	struct watch_session_config config;
@@ -501,7 +500,7 @@ struct watch_session *watch_session_new(const struct watch_session_config *confi
 {
 	const struct identity *id = config->dispatch.identity;
 	struct watch_session *s = xcalloc(1, sizeof(*s));
-	CLEANUP(freep) char *folder = file_join(config->rt->conf->paths.state_dir, COPY_FOLDER);
+	CLEANUP(freep) char *folder = file_join(config->rt->conf->paths.state_dir, STORE_FOLDER);
 	const struct replica_config replica = {
 		.loop = config->rt->loop,
 		.disk = config->rt->disk,

@@ -1,6 +1,7 @@
 /*
  * `collectived --inspect`: the process that reads confluent's files and tries its ports. The agent does neither itself,
- * because the files may be on an NFS server that does not answer (check/inspector.h). It changes nothing.
+ * because the files may be on an NFS server that does not answer (check/inspector.h). It changes nothing,
+ * except that it removes a damaged cache of confluent (inspect_start.c).
  *
  * It reads an order from standard input, and prints a report. Both are JSON.
  *
@@ -15,7 +16,7 @@
  *     folders, entries         list these folders, "" for the top, with at most so many entries in all
  *     names                    only resolve these, and report them as `addresses` (check/resolver.h)
  *     start, stamp             only test confluent's next start, unless its files still have that `stamp` of an earlier report.
- *                              `rehearsed` says that it was tested
+ *                              `rehearsed` says that it was tested, and `discarded` names the damaged files of its cache
  *
  * An order with `folders` but without `full` asks for the listings only. The report:
  *

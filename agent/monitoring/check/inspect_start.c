@@ -1,6 +1,9 @@
 /*
  * Has confluent's own code read the files that it reads at its start, with its Python and as its user. A running confluent does
  * not notice a mistake in them, and no other parser accepts exactly what Python's do.
+ *
+ * Confluent does not sync its database, and never starts with a file of it that a power cut has damaged. For a follower that is
+ * only a cache, which it loads anew at each start. So while it is down, the cache is tested too, and removed if it is damaged.
  */
 #include "config.h"
 #include "check/inspection.h"
@@ -18,8 +21,10 @@
 
 #include "base/file.h"
 #include "base/text.h"
+#include "hardware/setup.h"
 #include "hardware/unit_user.h"
 #include "io/clock.h"
+#include "wire/confluent_folder.h"
 
 #define PROGRAM	   "/opt/confluent/bin/confluent"
 #define MODULES	   "/opt/confluent/lib/python"
@@ -58,6 +63,44 @@ static const char script[] =
 	"main.configmanager.init_masterkey = lambda key: None\n"
 	"step('service.cfg', main._initsecurity, conf.get_config())\n";
 
+/*
+ * Prints the names of the damaged files after it has removed them, and with them the nodes, groups and users, which refer to
+ * each other. Each file is read in a child, because a damaged one can crash gdbm, and without a lock, which would fail a write
+ * of a confluent that has just started. A file that the user may not read is not damaged.
+ *
+ * Only the archive proves that cfg/ is not confluent's own database. `enable` and `disable` rename these folders, so the script
+ * enters cfg/ first, and asks for the proof last.
+ */
+static const char cache_script[] =
+	"import dbm, glob, importlib, os, pickle, signal\n"
+	"areas = ['nodes', 'nodegroups', 'users', 'usergroups']\n"
+	"def read(name):\n"
+	"    files = glob.glob(name + '*')\n"
+	"    if files and all(os.access(one, os.R_OK) for one in files):\n"
+	"        kind = dbm.whichdb(name)\n"
+	"        stored = importlib.import_module(kind).open(name, 'ru' if kind == 'dbm.gnu' else "
+	"'r')\n"
+	"        for key in stored.keys():\n"
+	"            key.decode(), pickle.loads(stored[key])\n"
+	"def is_damaged(name):\n"
+	"    if os.fork() == 0:\n"
+	"        signal.alarm(30)\n"
+	"        try:\n"
+	"            read(name)\n"
+	"            os._exit(0)\n"
+	"        finally:\n"
+	"            os._exit(1)\n"
+	"    return os.wait()[1] != 0\n"
+	"os.chdir('" CONFLUENT_FOLDER "/cfg')\n"
+	"damaged = list(filter(is_damaged, areas + ['globals', 'collective']))\n"
+	"if (damaged and not os.path.samefile('.', '" CONFLUENT_FOLDER "/" CONFLUENT_ARCHIVE
+	"') and\n"
+	"        not os.path.exists('" SETUP_SOCKET "')):\n"
+	"    for name in [area for area in areas if area not in damaged] + damaged:\n"
+	"        for one in glob.glob(name + '*'):\n"
+	"            os.remove(one)\n"
+	"    print(', '.join(damaged), end='')\n";
+
 /* ---- whether anything has changed ---- */
 
 static uint64_t stamp_of(const struct stat *st)
@@ -66,10 +109,10 @@ static uint64_t stamp_of(const struct stat *st)
 }
 
 /* Confluent changes the folders in its own one all the time, so only files count there. */
-static uint64_t start_stamp(const struct inspection *in, uid_t uid)
+static uint64_t stamp_of_files(const char *folder)
 {
-	CLEANUP(closedirp) DIR *dir = opendir(in->etc);
-	uint64_t stamp = uid;
+	CLEANUP(closedirp) DIR *dir = opendir(folder);
+	uint64_t stamp = 0;
 	const char *name;
 	struct stat st;
 
@@ -77,6 +120,16 @@ static uint64_t start_stamp(const struct inspection *in, uid_t uid)
 		if (fstatat(dirfd(dir), name, &st, 0) == 0 && !S_ISDIR(st.st_mode))
 			stamp += stamp_of(&st);
 	}
+	return stamp;
+}
+
+static uint64_t start_stamp(const struct inspection *in, uid_t uid, bool with_cache)
+{
+	uint64_t stamp = uid + stamp_of_files(in->etc);
+	struct stat st;
+
+	if (with_cache)
+		stamp += stamp_of_files(CONFLUENT_FOLDER "/cfg");
 	if (stat(PROGRAM, &st) == 0)
 		stamp += stamp_of(&st);
 	return stamp;
@@ -103,10 +156,13 @@ static NORETURN void child_run(
 	_exit(WOULD_FAIL);
 }
 
-/* Returns the exit status, or a negative errno. */
-static int script_run(const struct inspection *in, const char *const *argv,
-	const struct passwd *user, struct buf *output)
+/* python: the interpreter, and its option or NULL. Returns the exit status, or a negative errno. */
+static int script_run(const struct inspection *in, const char *const python[static 2],
+	const char *text, const struct passwd *user, struct buf *output)
 {
+	const char *const with_option[] = {python[0], python[1], "-c", text, NULL};
+	const char *const plain[] = {python[0], "-c", text, NULL};
+	const char *const *argv = python[1] ? with_option : plain;
 	const usec_t left = usec_max(in->until - clock_boot(), 0);
 	int ends[2], status;
 	pid_t pid;
@@ -125,10 +181,9 @@ static int script_run(const struct inspection *in, const char *const *argv,
 }
 
 /* The first line of a script has the interpreter, and at most one argument. False: it is not a script of Python. */
-static bool find_python(struct buf *program, const char *argv[static 5])
+static bool find_python(struct buf *program, const char *python[static 2])
 {
 	char *rest;
-	size_t n = 0;
 
 	if (inspect_read(program, PROGRAM) < 0 || !text_starts(buf_cstr(program), "#!"))
 		return false;
@@ -136,12 +191,22 @@ static bool find_python(struct buf *program, const char *argv[static 5])
 	*strchrnul(rest, '\n') = '\0';
 	if (!strstr(rest, "python"))
 		return false;
-	while (n < 2 && (argv[n] = text_take_word(&rest, " \t")))
-		n++;
-	argv[n++] = "-c";
-	argv[n++] = script;
-	argv[n] = NULL;
+	python[0] = text_take_word(&rest, " \t");
+	python[1] = text_take_word(&rest, " \t");
 	return true;
+}
+
+static void discard_damaged_cache(
+	struct inspection *in, const char *const python[static 2], const struct passwd *user)
+{
+	CLEANUP(buf_done) struct buf output = BUF_INIT(OUTPUT_MAX);
+	const int status = script_run(in, python, cache_script, user, &output);
+
+	if (status == 0 && output.len)
+		json_set_str(in->report, "discarded", buf_cstr(&output));
+	/* Without a stamp, the next inspection tries again. */
+	if (status != 0)
+		json_remove(in->report, "stamp");
 }
 
 void inspect_start(struct inspection *in)
@@ -149,24 +214,30 @@ void inspect_start(struct inspection *in)
 	CLEANUP(buf_done) struct buf program = BUF_INIT(SITE_FILE_MAX);
 	CLEANUP(buf_done) struct buf output = BUF_INIT(OUTPUT_MAX);
 	const struct passwd *user;
-	const char *argv[5];
+	const bool with_cache = setup_follower_is_down() &&
+				file_exists(CONFLUENT_FOLDER "/" CONFLUENT_ARCHIVE) &&
+				file_exists(CONFLUENT_FOLDER "/cfg");
+	const char *python[2];
 	uid_t uid;
 	gid_t gid;
 	int status;
 
-	if (!find_python(&program, argv) || unit_user_find("", "confluent.service", &uid, &gid) < 0)
+	if (!find_python(&program, python) ||
+		unit_user_find("", "confluent.service", &uid, &gid) < 0)
 		return;
-	inspect_set_checksum(in->report, "stamp", "", start_stamp(in, uid));
+	inspect_set_checksum(in->report, "stamp", "", start_stamp(in, uid, with_cache));
 	if (json_equal(json_get(in->report, "stamp"), json_get(in->order, "stamp")))
 		return;
 	/* cppcheck-suppress getpwuidCalled ; this process has one thread */
 	user = getpwuid(uid);
-	status = user ? script_run(in, argv, user, &output) : -ENOENT;
+	if (user && with_cache)
+		discard_damaged_cache(in, python, user);
+	status = user ? script_run(in, python, script, user, &output) : -ENOENT;
 	json_set_bool(in->report, "rehearsed", true);
 	if (status == WOULD_FAIL)
 		inspect_problem(in, "start", "%s", buf_cstr(&output));
 	else if (status < 0)
-		inspect_problem(in, "unreadable", "%s: %s", argv[0], strerror(-status));
+		inspect_problem(in, "unreadable", "%s: %s", python[0], strerror(-status));
 	else if (status > 0)
-		inspect_problem(in, "unjudged", "%s exited with status %d", argv[0], status);
+		inspect_problem(in, "unjudged", "%s exited with status %d", python[0], status);
 }

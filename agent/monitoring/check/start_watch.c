@@ -28,8 +28,14 @@ static void start_watch_on_report(const json *report, void *arg)
 	const char *error = report_text(report, "problems/start");
 	const char *failure = report_text(report, "problems/unreadable");
 	const char *unjudged = failure ? failure : report_text(report, "problems/unjudged");
+	const char *discarded = report_text(report, "discarded");
 
 	w->request = NULL;
+	if (discarded)
+		log_warning("hardware",
+			"removed confluent's cache of the database, because these files were "
+			"damaged: %s",
+			discarded);
 	if (unjudged)
 		log_warning("hardware", "confluent's next start can't be tested: %s", unjudged);
 	/* Nothing is known then, so those who wait for the test go on waiting. */

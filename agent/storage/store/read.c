@@ -3,10 +3,12 @@
  *
  * LMDB maps a file into memory and follows the offsets that it finds there, so a damaged file can end the
  * process with a signal. Therefore the file has another name while it is read (STORE_FILE_LOADING): a
- * process that finds only that name knows that an earlier one ended while it read the file, removes the
- * file and reports -EBADMSG. A damaged file ends one process at most. A saved file, which a command passes
- * to a running agent, is read by a child process first. So is a file that lacks its last pages: it may be
- * truncated, but also sound, because LMDB does not write pages that were freed in the transaction that added them.
+ * process that finds only that name knows that an earlier one ended while it read the file. The cause may have been the
+ * file or a power cut, so a child process reads it first. A damaged file ends one agent at most, and a sound one is kept.
+ *
+ * A saved file, which a command passes to a running agent, is read by a child first, too. So is a file that lacks its last
+ * pages: it may be truncated, but also sound, because LMDB does not write pages that were freed in the transaction that
+ * added them.
  */
 #include "config.h"
 #include "store/store.h"
@@ -114,7 +116,13 @@ static int store_load_records(struct load *load, struct err *err)
 
 /* ---- the file ---- */
 
-static int store_load_trial(const char *path, const struct stat *st, struct err *err);
+static int store_load_trial(
+	const char *path, const struct stat *st, store_kv_fn *fn, void *arg, struct err *err);
+
+static int store_skip_key(const struct store_kv *kv UNUSED, void *arg UNUSED)
+{
+	return 0;
+}
 
 /* Finds out whether pages that are in use are missing, before LMDB touches one in this process. */
 static int store_load_check_size(
@@ -133,7 +141,7 @@ static int store_load_check_size(
 		return 0;
 	if (size % stat.ms_psize)
 		return store_load_damaged(err, "truncated");
-	return load->tried ? 0 : store_load_trial(path, st, err);
+	return load->tried ? 0 : store_load_trial(path, st, store_skip_key, NULL, err);
 }
 
 static int store_load_open(
@@ -167,9 +175,9 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 	rc = store_load_open(load, path, st, err);
 	if (rc == 0)
 		rc = store_load_mark(load, collective_id, ret, &sum, err);
-	if (rc == 0)
+	if (rc == 0 && load->fn)
 		rc = store_load_records(load, err);
-	if (rc == 0 && !store_sum_equal(&load->sum, &sum))
+	if (rc == 0 && load->fn && !store_sum_equal(&load->sum, &sum))
 		rc = store_load_damaged(err, "the keys do not match their checksum");
 	if (load->txn)
 		mdb_txn_abort(load->txn);
@@ -178,36 +186,31 @@ static int store_load_file(struct load *load, const char *path, const struct sta
 	return rc;
 }
 
-/* There is no published file; perhaps because reading it has ended a process. */
-static int store_load_no_file(const char *loading, struct err *err)
-{
-	if (unlink(loading) == 0)
-		return err_set(err, -EBADMSG,
-			"the file was removed because the agent exited while reading it");
-	if (errno == ENOENT)
-		return err_set(err, -ENOENT, "there is no cache on disk yet");
-	return err_errno(err, -errno, "cannot remove %s", loading);
-}
-
 int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, void *arg,
 	struct store_mark *ret, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(folder, STORE_FILE);
 	CLEANUP(freep) char *loading = file_join(folder, STORE_FILE_LOADING);
-	struct load load = {.fn = fn, .arg = arg};
+	const bool interrupted = rename(path, loading) < 0;
+	struct load load = {.tried = interrupted, .fn = fn, .arg = arg};
 	struct stat st;
 	int rc;
 
-	if (rename(path, loading) < 0) {
-		if (errno == ENOENT)
-			return store_load_no_file(loading, err);
+	if (interrupted && errno != ENOENT)
 		return err_errno(err, -errno, "cannot rename %s to %s", path, loading);
+	if (lstat(loading, &st) < 0) {
+		if (errno == ENOENT)
+			return err_set(err, -ENOENT, "there is no cache on disk yet");
+		return err_errno(err, -errno, "%s", loading);
 	}
-	rc = lstat(loading, &st) < 0
-		     ? err_errno(err, -errno, "%s", loading)
-		     : store_load_file(&load, loading, &st, collective_id, ret, err);
-	/* if this fails, the next start lists everything, unless a new file is published before */
-	(void)rename(loading, path);
+	/* A file that fails the trial keeps its name, so that the next process is warned, too. */
+	rc = interrupted ? store_load_trial(loading, &st, fn, arg, err) : 0;
+	if (rc < 0)
+		return rc;
+	rc = store_load_file(&load, loading, &st, collective_id, ret, err);
+	/* The mark alone does not clear the file of the suspicion. If the rename fails, the next start has another trial. */
+	if (fn || !interrupted)
+		(void)rename(loading, path);
 	return rc;
 }
 
@@ -220,16 +223,12 @@ bool store_is_file(int fd)
 	       magic == 0xBEEFC0DE;
 }
 
-static int store_skip_key(const struct store_kv *kv UNUSED, void *arg UNUSED)
-{
-	return 0;
-}
-
-/* 0: reading the file does not end the process. */
-static int store_load_trial(const char *path, const struct stat *st, struct err *err)
+/* 0: reading the file with fn does not end the process. */
+static int store_load_trial(
+	const char *path, const struct stat *st, store_kv_fn *fn, void *arg, struct err *err)
 {
 	static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGABRT};
-	struct load load = {.tried = true, .fn = store_skip_key};
+	struct load load = {.tried = true, .fn = fn, .arg = arg};
 	struct store_mark mark;
 	int status = 0;
 	pid_t pid = fork();
@@ -263,6 +262,6 @@ int store_load_saved(int fd, store_kv_fn *fn, void *arg, struct store_mark *ret,
 
 	if (fstat(fd, &st) < 0)
 		return err_errno(err, -errno, "cannot read the file");
-	rc = store_load_trial(path, &st, err);
+	rc = store_load_trial(path, &st, store_skip_key, NULL, err);
 	return rc < 0 ? rc : store_load_file(&load, path, &st, NULL, ret, err);
 }

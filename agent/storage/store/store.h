@@ -30,6 +30,7 @@
 
 struct store;
 
+#define STORE_FOLDER "copy" /* in the state folder */
 #define STORE_ID_MAX 64
 
 /* Which collective, which etcd and which revision the keys belong to. */
@@ -54,9 +55,8 @@ struct store_kv {
 typedef int store_kv_fn(const struct store_kv *kv, void *arg);
 
 /* Reads the published file. Use nothing that fn was given before the result is 0: only then the whole file is
- * known to be what was written.
- * -ENOENT: there is no copy. -EBADMSG: the copy is damaged or another collective's, or reading it ended an
- * earlier process, in which case it has been removed. A damaged file can end the process, but only once. */
+ * known to be what was written. fn NULL: only the mark is read. After an interrupted load, a child process calls fn first.
+ * -ENOENT: there is no copy. -EBADMSG: the copy is damaged or another collective's. A damaged file can end the process, but only once. */
 int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, void *arg,
 	struct store_mark *ret, struct err *err) MUST_CHECK;
 

@@ -30,6 +30,10 @@ START_FILES = {
     r"printf '[globals]\nlogdirectory = /var/log/100%%\n' >>service.cfg": "'%' must be followed",
     "echo '# f\u00fcr sp\u00e4ter' >>service.cfg": "",
 }
+# What a power cut can leave in /etc/confluent/cfg.
+DAMAGES = ["truncate -s 0 nodes", "truncate -s 0 *", "truncate -s 5000 nodegroups", "truncate -s 0 globals",
+           "shred -n 0 -z -x collective", "truncate -s 0 myname transactioncount"]
+START_ORDER = {"name": "mgt2", "files": "/var/lib/confluent", "etc": "/etc/confluent", "seconds": 120, "start": True}
 
 
 class TwoServers(Room):
@@ -154,6 +158,44 @@ def test_the_agent_returns_by_itself_however_often_its_start_has_failed(site):
     wait_until(lambda: int(mgt2.type("systemctl show --value -p NRestarts collectived")) > 21,
                "more starts than the unit's limit", every=2)
     mgt2.type("chmod 600 /etc/collective/privkey.pem")
+    wait_until_well(site)
+
+
+@pytest.mark.takes(120)
+@pytest.mark.parametrize("damage", DAMAGES)
+def test_confluent_recovers_from_a_damaged_cache(site, damage):
+    wait_until_well(site)
+    mgt2 = site.servers["mgt2"]
+    archive = "cd /etc/confluent; sha256sum cfg.before-collective/*"
+    before = mgt2.type(archive)
+    mgt2.type(f"systemctl stop confluent; cd /etc/confluent/cfg; {damage}; systemctl --no-block start confluent")
+    repeat(mgt2, "CONFLUENT_HOST=/run/confluent-hardware/run/api.sock /opt/confluent/bin/nodelist | grep -x n1")
+    wait_until_well(site)
+    assert mgt2.type(archive) == before
+
+
+def inspect_stopped(server, change):
+    """Asserts that the agent's test of the next start leaves cfg/ as it is after that change."""
+    files = "sha256sum /etc/confluent/cfg/*"
+    server.type(f"systemctl stop confluent; cd /etc/confluent; {change}")
+    before = server.type(files)
+    assert json.loads(server.type(f"echo '{json.dumps(START_ORDER)}' | collectived --inspect"))["rehearsed"]
+    assert server.type(files) == before
+
+
+@pytest.mark.takes(120)
+def test_a_sound_cache_and_confluents_own_database_are_left_alone(site):
+    wait_until_well(site)
+    mgt2 = site.servers["mgt2"]
+    inspect_stopped(mgt2, "true")
+    inspect_stopped(mgt2, "mv cfg.before-collective kept; cp -p cfg/nodes /root; truncate -s 0 cfg/nodes")
+    mgt2.type("cd /etc/confluent; cp -p /root/nodes cfg; mv kept cfg.before-collective; systemctl start confluent")
+    wait_until_well(site)
+    mgt2.type("collective hardware disable --yes")
+    inspect_stopped(mgt2, "cp -p cfg/nodes /root; truncate -s 0 cfg/nodes")
+    mgt2.type("cp -p /root/nodes /etc/confluent/cfg; systemctl start confluent")
+    repeat(mgt2, "/opt/confluent/bin/nodelist")
+    mgt2.type("collective hardware enable --yes")
     wait_until_well(site)
 
 

@@ -31,8 +31,8 @@ class RenameGate:
 
     @contextlib.contextmanager
     def cut_at(self, when, disk, then=lambda: None, keep_journal=True):
-        """when: the number of the rename in this block, from 1, or the end of its new name. then: ends the programs,
-        before any sees an error of its disk. Yields an object whose `name` is that of the rename, once it is cut."""
+        """when: the number of the rename in this block, from 1, or the end of its new name. then: kills the programs,
+        so that none sees an error of its disk. Yields an object whose `name` is that of the rename, once it is cut."""
         cut = types.SimpleNamespace(name=None, error=None)
 
         def serve():
@@ -46,8 +46,8 @@ class RenameGate:
                     name = connection.recv(4096).decode()
                     count += 1
                     if name.endswith(when) if isinstance(when, str) else count == when:
-                        disk.cut(keep_journal)
                         then()
+                        disk.cut(keep_journal)
                         cut.name = name
 
         def serve_and_close():

@@ -8,7 +8,6 @@ import collections
 import contextlib
 import os
 import re
-import shutil
 import signal
 import time
 
@@ -72,11 +71,16 @@ def restart_agents(room):
 
 
 def cut_power(room, server, chance):
-    """Returns the servers that have lost it: that one, and some or all others."""
+    """Returns the servers that have lost it: that one, and some or all others. What earlier events have written is on the
+    disks by then, but not what the services write in the last seconds."""
     others = [one for one in room.members if one is not server]
     lost = [server, *chance.sample(others, chance.choice([0, 1, 2, 3, 3]))]
     for one in lost:
-        one.power_off()
+        for disk in one.disks:
+            disk.sync()
+    room.let_pass(chance.choice([1, 5, 20]))
+    for one in lost:
+        one.cut_power(keep_journal=chance.choice([True, False]))
     return lost
 
 
@@ -280,7 +284,7 @@ def reinstall(room, server):
                       "--ignore-failed-read")
     uid = server.boot.shell("id -u collective-etcd").strip()
     server.power_off()
-    shutil.rmtree(server.system)
+    server.erase_system()
     server.power_on()
     room.publish_names()
     server.boot.shell(f"useradd --system --uid {uid} earlier")

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 from .. import EVENTUALLY
+from ..base.disk import Disk
 from ..base.paths import E2E
 from ..base.wait import wait_until
 from ..confluent.real import CONFLUENT
@@ -125,7 +126,7 @@ class Boot(confluent_machine.Server):
 
 
 class Server:
-    """`boot` is None while it is off. `system` is its system disk. `data` and `logs` are disks of their own, which only
+    """`boot` is None while it is off. `system` and `data` are its `disks`. `logs` is a small one of its own, which only
     room.mounts sees. `outside` has what is on none of its disks."""
 
     def __init__(self, room, name):
@@ -137,8 +138,8 @@ class Server:
         (self.outside / "journal").mkdir(parents=True)
         self.clock = Clock(self.outside)
         shutil.copy(PRELOADED, self.outside / "clock.so")
-        room.mounts.run(f"mkdir {self.data} {self.logs}\n"
-                        f"mount -n -t tmpfs -o size=1G,mode=755 data {self.data}\n"
+        self.disks = [Disk(self.system), Disk(self.data)]
+        room.mounts.run(f"mkdir {self.logs}\n"
                         f"mount -n -t tmpfs -o size=24M,mode=755,uid={CONFLUENT_UID} logs {self.logs}\n"
                         f"cd {self.data}; mkdir -m 700 {' '.join(map(os.path.basename, DATA))}")
 
@@ -156,13 +157,21 @@ class Server:
                    f"{self} to boot", every=0.3)
 
     def power_off(self):
-        """Nobody on the wire hears the end of a connection."""
+        """Nobody on the wire hears the end of a connection. Its disks keep all that was written."""
         if self.boot:
             self.room.note(f"{self} is switched off")
             boot, self.boot = self.boot, None
             with self.room.links_down([self.host], self.room.wire.hosts):
                 boot.kill()
             boot.names.close()
+
+    def cut_power(self, keep_journal):
+        """As power_off(), but what was not synced is lost. See Disk.cut()."""
+        self.power_off()
+        self.room.note(f"the disks of {self} lose what was not synced")
+        for disk in self.disks:
+            disk.cut(keep_journal)
+            disk.restart()
 
     def shut_down(self):
         if self.boot:
@@ -206,6 +215,10 @@ class Server:
             self.boot.type("osdeploy initialize -u -s -a -t && systemctl enable --now httpd")
 
     # disks
+
+    def erase_system(self):
+        assert not self.boot
+        self.room.mounts.run(f"find {self.system} -mindepth 1 -delete")
 
     def copy_disks(self):
         """Returns the folder with the copy."""

@@ -12,6 +12,7 @@ import signal
 import subprocess
 import time
 
+from ..base.disk import enter_own_mounts
 from ..base.process import Process
 from ..base.required import missing
 from ..base.wait import holds_for, wait_until
@@ -29,10 +30,13 @@ USER, PASSWORD = "alice", "Secret-of-alice-1"
 
 
 class Mounts:
-    """A mount namespace, in which the servers are started. What is mounted there ends with the test's process."""
+    """A mount namespace, in which the servers are started. What is mounted there ends with the test's process.
+    It also has the test's disks."""
 
     def __init__(self):
-        self.holder = Process("mounts", ["unshare", "--mount", "sh", "-c", "echo ready; exec sleep infinity"])
+        enter_own_mounts()
+        self.holder = Process("mounts", ["unshare", "--mount", "--propagation", "slave",
+                                         "sh", "-c", "echo ready; exec sleep infinity"])
         self.holder.wait_for_line("ready")
         self.enter = ["nsenter", "--mount", f"--target={self.holder.pid}", "--"]
 
@@ -189,5 +193,8 @@ class MachineRoom(Room):
             pathlib.Path(self.folder, "site.log").write_text(self.log() + "\n", "utf-8")
         self.share.kill()
         self.mounts.holder.kill()
+        for server in self.members + self.former:
+            for disk in server.disks:
+                disk.close()
         super().close()
         self.campus.close()

@@ -1,6 +1,7 @@
 """The stand-in's connection to its leader: join, load, calls and writes, with the weaknesses of confluent's."""
 
 import base64
+import contextlib
 import hashlib
 import hmac
 import json
@@ -82,7 +83,8 @@ class Link:
         self.cost = 0
         self.failures, self.open_writes = [], {}
         self.file = os.path.join(folder, "cfg.json")
-        if os.path.exists(self.file):
+        # After a power cut the agent removes a damaged cache of the real confluent. It can't judge this one.
+        with contextlib.suppress(FileNotFoundError, json.JSONDecodeError):
             with open(self.file, encoding="ascii") as f:
                 stored = json.load(f)
             database.name, database.members, database.data = stored.pop("database")

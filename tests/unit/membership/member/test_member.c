@@ -42,10 +42,12 @@ START_TEST(state_is_remembered_for_this_boot_and_collective)
 	ck_assert_int_eq(state_save_lease(state, "id", "mgt1", &lease, &err), 0);
 	ck_assert(!file_exists(path));
 	ck_assert_int_eq(state_save_etcd(state, "id", &etcd, &err), 0);
-	ck_assert(state_etcd(state, "id").cluster_id == UINT64_MAX);
-	ck_assert_int_eq(state_etcd(state, "id").revision, 12);
-	ck_assert_uint_eq(state_etcd(state, "id").raft_term, 7);
-	ck_assert_int_eq(state_etcd(state, "other").revision, 0);
+	ck_assert_int_eq(state_etcd(state, "other", &etcd, &err), 0);
+	ck_assert_int_eq(etcd.revision, 0);
+	ck_assert_int_eq(state_etcd(state, "id", &etcd, &err), 0);
+	ck_assert(etcd.cluster_id == UINT64_MAX);
+	ck_assert_int_eq(etcd.revision, 12);
+	ck_assert_uint_eq(etcd.raft_term, 7);
 	ck_assert_ptr_null(state_hold(state, "id"));
 	ck_assert_int_eq(state_save_hold(state, "id", "it went back", &err), 0);
 	held = state_hold(state, "id");
@@ -53,6 +55,39 @@ START_TEST(state_is_remembered_for_this_boot_and_collective)
 	ck_assert_ptr_null(state_hold(state, "i"));
 	ck_assert_int_eq(state_save_hold(state, "id", NULL, &err), 0);
 	ck_assert_ptr_null(state_hold(state, "id"));
+	state_close(state);
+	test_folder_remove(folder);
+}
+END_TEST
+
+/* What a power cut leaves of a file that was not synced: nothing, zeros, or a beginning. */
+static const struct {
+	const char *text;
+	size_t len;
+} remains[] = {{"", 0}, {"\0\0\0\0\0\0\0\0", 8}, {"id 1 2 3", 8}, {"id\n", 3}};
+
+START_TEST(a_damaged_state_file_is_not_a_missing_one)
+{
+	static const char *const names[] = {"etcd", "hold", "old-leases"};
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *held = NULL;
+	struct state *state = NULL;
+	struct state_etcd etcd;
+	struct err err = {""};
+
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+		CLEANUP(freep) char *path = file_join(folder, names[i]);
+
+		ck_assert_int_eq(
+			file_replace(path, remains[_i].text, remains[_i].len, 0600, &err), 0);
+	}
+	ck_assert_msg(state_open(&state, folder, &err) == 0, "%s", err.text);
+	ck_assert_int_eq(state_etcd(state, "id", &etcd, &err), -EBADMSG);
+	held = state_hold(state, "id");
+	ck_assert_ptr_nonnull(strstr(held, "/hold, which had the details, is empty"));
+	ck_assert(state_old_leases(state));
+	ck_assert_int_eq(state_save_etcd(state, "id", NULL, &err), 0);
+	ck_assert_int_eq(state_etcd(state, "id", &etcd, &err), 0);
 	state_close(state);
 	test_folder_remove(folder);
 }
@@ -124,6 +159,7 @@ static Suite *suite(void)
 	TCase *t = tcase_create("files");
 
 	tcase_add_test(t, state_is_remembered_for_this_boot_and_collective);
+	tcase_add_loop_test(t, a_damaged_state_file_is_not_a_missing_one, 0, ARRAY_SIZE(remains));
 	tcase_add_test(t, etcd_comes_from_the_file_or_the_bundle);
 	tcase_add_test(t, settings_for_an_etcd_that_the_members_run);
 	suite_add_tcase(s, t);

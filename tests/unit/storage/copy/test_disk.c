@@ -77,15 +77,13 @@ static void end_while_loading(const char *path)
 	ck_assert_int_eq(rename(path, loading), 0);
 }
 
-START_TEST(a_copy_that_ended_the_agent_is_not_read_again)
+START_TEST(a_copy_whose_loading_was_cut_short_is_used)
 {
 	list_two_nodes(10);
 	WAIT(stored(10));
 	restart_after(end_while_loading);
-	check_refused("the file was removed");
-	restart();
 	ck_assert_str_eq(said.failure, "");
-	ck_assert_int_eq(replica_revision(replica), 20);
+	ck_assert_int_eq(replica_revision(replica), 10);
 }
 END_TEST
 
@@ -385,7 +383,7 @@ void add_disk_tests(TCase *t)
 	tcase_add_test(t, a_copy_that_cant_be_saved_is_not_replaced);
 	tcase_add_test(t, another_collectives_copy_is_not_used);
 	tcase_add_test(t, a_damaged_copy_is_not_used);
-	tcase_add_test(t, a_copy_that_ended_the_agent_is_not_read_again);
+	tcase_add_test(t, a_copy_whose_loading_was_cut_short_is_used);
 	tcase_add_test(t, an_end_while_the_copy_is_read_keeps_it);
 	tcase_add_test(t, a_full_disk_is_reported_once_and_leaves_the_last_commit);
 	tcase_add_test(t, an_end_during_a_commit_that_fails_leaves_no_gap);

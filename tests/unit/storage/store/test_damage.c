@@ -113,11 +113,16 @@ static void in_processes(size_t n, void (*step)(size_t i))
 	}
 }
 
-static void flip(size_t i)
+static void damage(size_t i)
 {
 	char damaged = (char)(original.data[i] ^ (1 << i % 8));
 
 	ck_assert_int_eq(pwrite(fd, &damaged, 1, (off_t)i), 1);
+}
+
+static void flip(size_t i)
+{
+	damage(i);
 	count(reread(&table));
 	ck_assert_int_eq(pwrite(fd, &original.data[i], 1, (off_t)i), 1);
 }
@@ -247,10 +252,11 @@ START_TEST(a_file_without_pages_that_are_in_use_is_truncated)
 }
 END_TEST
 
-START_TEST(a_file_that_ends_the_process_is_removed_by_the_next_one)
+START_TEST(a_file_ends_only_one_process_and_a_sound_one_is_kept)
 {
 	CLEANUP(freep) char *path = store_path();
 	CLEANUP(freep) char *loading = file_join(store_folder, "db.loading");
+	struct store_mark mark;
 	size_t i = 0;
 
 	/* the first byte whose change ends a process */
@@ -260,12 +266,18 @@ START_TEST(a_file_that_ends_the_process_is_removed_by_the_next_one)
 		in_processes(i, flip);
 	}
 	ck_assert_int_eq(rename(path, loading), 0);
-	ck_assert_int_eq(reread(&table), -EBADMSG);
-	ck_assert_ptr_nonnull(strstr(store_err.text, "the file was removed"));
-	ck_assert(!file_exists(loading) && !file_exists(path));
-	ck_assert_int_eq(reread(&table), -ENOENT);
+	ck_assert_msg(reread(&table) == 0, "%s", store_err.text);
+
+	damage(i - 1);
+	ck_assert_int_eq(rename(path, loading), 0);
+	for (int start = 0; start < 2; start++) {
+		(void)!store_load(store_folder, "c0ffee", NULL, NULL, &mark, &store_err);
+		ck_assert_int_eq(reread(&table), -EBADMSG);
+		ck_assert(file_exists(loading) && !file_exists(path));
+	}
 	publish(&table);
 	ck_assert_msg(reread(&table) == 0, "%s", store_err.text);
+	ck_assert(!file_exists(loading));
 }
 END_TEST
 
@@ -332,7 +344,7 @@ static Suite *damage_suite(void)
 	tcase_add_test(t, no_length_that_a_file_is_cut_to_goes_unnoticed);
 	tcase_add_test(t, a_file_without_its_last_free_pages_is_sound);
 	tcase_add_test(t, a_file_without_pages_that_are_in_use_is_truncated);
-	tcase_add_test(t, a_file_that_ends_the_process_is_removed_by_the_next_one);
+	tcase_add_test(t, a_file_ends_only_one_process_and_a_sound_one_is_kept);
 	tcase_add_test(t, no_bit_of_the_mark_can_change_unnoticed);
 	tcase_add_test(t, no_key_can_be_lost_doubled_or_exchanged);
 	suite_add_tcase(s, t);
