@@ -72,6 +72,8 @@ def test_hardware_and_secrets(reader):
 @pytest.mark.takes(20)
 def test_users(reader):
     reader.block("users.md", "Users")
+    ((password,),) = blocks("Users", "users.md")[1:]
+    assert "Error" not in reader.type(f"confetty <<<'{password}'")
     assert 'role="Administrator"' in reader.type("[root@mgt3]# confetty show /users/alice")
     reader.type("nodedefine n1")
     assert "n1 by root on mgt1: defined" in reader.block("users.md", "Who changed what")

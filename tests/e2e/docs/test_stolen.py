@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -51,8 +52,8 @@ def initialize(server):
 @pytest.mark.takes(120)
 def test_the_commands_of_the_guide_withdraw_its_keys(room):
     section = GUIDE.read_text("utf-8").split("## A server was stolen")[1]
-    withdraw, clean, change_key, change_password = (
-        "set -e\n" + block for block in re.findall(r"(?m)(?:^ {7}.*\n)+", section))
+    *scripts, change_password = re.findall(r"(?m)(?:^ {7}.*\n)+", section)
+    withdraw, clean, change_key = ("set -e\n" + script for script in scripts)
     head, stolen = room.servers.values()
     # Confluent has to follow and take remote commands under a strict TLS policy, too.
     head.write("/etc/policy.cnf", CONFIGURATION + ONLY_256 + ONLY_TLS13)
@@ -97,9 +98,24 @@ def test_the_commands_of_the_guide_withdraw_its_keys(room):
     trusted = head.type(f"cat {TRUST}")
     assert (trusted.count("mgt1"), trusted.count("mgt3")) == (3, 0)
 
-    head.type(change_password)
+    head.type(f"confetty <<<'{change_password.strip()}'")
     repeat(head, LOG_IN.format("PASSWORD"))
     assert head.login(LOG_IN.format("former"))[0] != 0
+
+
+@pytest.mark.needs("ssh-keygen")
+@pytest.mark.parametrize("ending", ["\n", ""])
+def test_ssh_keygen_gets_the_master_keys_but_not_as_arguments(tmp_path, ending):
+    old, new = (base64.b64encode(os.urandom(32)).decode() for _ in range(2))
+    (tmp_path / "confluent-master.key.replaced").write_text(old + ending)
+    (tmp_path / "confluent-master.key").write_text(new + "\n")
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", old, "-f", tmp_path / "ca"], check=True)
+    (line,) = re.findall(r".*ssh-keygen -p.*", GUIDE.read_text("utf-8"))
+    # With a display, ssh-keygen would ask in a window.
+    typed = subprocess.run(["bash", "-xc", line], cwd=tmp_path, env={**os.environ, "key": "ca", "DISPLAY": ":0"},
+                           check=True, capture_output=True, text=True)
+    assert "ssh-keygen -p" in typed.stderr and old not in typed.stderr and new not in typed.stderr
+    subprocess.run(["ssh-keygen", "-y", "-P", new, "-f", tmp_path / "ca"], check=True)
 
 
 def test_a_member_without_ssh_keys_keeps_its_new_master_key(new_site, each_etcd):
