@@ -94,6 +94,8 @@ static int MUST_CHECK restore_parse_json(const struct buf *text, json **ret, str
 
 /* ---- YAML ---- */
 
+#define ATTRIBUTE_DEPTH 3 /* nodes, NODE, ATTRIBUTE */
+
 /* As in confluent, a plain scalar is a string unless it is null, a boolean or a decimal number. */
 static json *parse_scalar(const yaml_event_t *event, bool key)
 {
@@ -120,6 +122,42 @@ static json *parse_scalar(const yaml_event_t *event, bool key)
 	return json_new_str(text);
 }
 
+/* YAML takes whatever is not its syntax for text, so a false blank or quotation mark would silently become part of a name or
+ * value. Confluent writes all characters beyond ASCII as escapes, in quotes. */
+static int check_plain(const yaml_event_t *event, unsigned depth, struct err *err)
+{
+	static const char *const fields[] = {"value:", "expression:", "cryptvalue:", "hashvalue:"};
+	const char *text = (const char *)event->data.scalar.value;
+	size_t len = event->data.scalar.length;
+	uint32_t code;
+
+	for (size_t i = 0; i < len;) {
+		i += text_next_char(text + i, len - i, &code);
+		if (code != '\t' && code != '\n' && textfile_check_unquoted(code, err) < 0)
+			return -EINVAL;
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(fields) && depth == ATTRIBUTE_DEPTH; i++) {
+		if (text_starts(text, fields[i]))
+			return err_set(err, -EINVAL, "a space is missing after '%s'", fields[i]);
+	}
+	return 0;
+}
+
+static int parse_checked_scalar(
+	const yaml_event_t *event, unsigned depth, bool key, json **ret, struct err *err)
+{
+	size_t first = event->start_mark.line + 1, last = event->end_mark.line + 1;
+
+	if (event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+		check_plain(event, depth, err) < 0) {
+		if (first == last)
+			return err_wrap(err, -EINVAL, "line %zu", first);
+		return err_wrap(err, -EINVAL, "lines %zu to %zu", first, last);
+	}
+	*ret = parse_scalar(event, key);
+	return 0;
+}
+
 /* Reads the next value. *ret is NULL at the end of a mapping, a sequence or the file. */
 static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **ret, struct err *err)
 {
@@ -138,7 +176,7 @@ static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **r
 		return err_set(err, -EINVAL, "line %zu: aliases and deep nesting are not supported",
 			event.start_mark.line + 1);
 	if (event.type == YAML_SCALAR_EVENT)
-		*ret = parse_scalar(&event, key);
+		return parse_checked_scalar(&event, depth, key, ret, err);
 	mapping = event.type == YAML_MAPPING_START_EVENT;
 	if (!mapping && event.type != YAML_SEQUENCE_START_EVENT)
 		return 0;

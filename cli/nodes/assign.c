@@ -129,27 +129,6 @@ int assign_prompt(struct assignments *a, const char *name, struct call *call, st
 #define QUOTES	   "'\""
 #define USE_QUOTES ": put the whole value in \"...\", with \\\" for \" and \\\\ for \\"
 
-static const struct lookalike {
-	uint32_t first, last;
-	const char *what;
-} lookalikes[] = {
-	{0x0001, 0x001f, "a control character"},
-	{0x007f, 0x009f, "a control character"},
-	{0x00a0, 0x00a0, "a special space"},
-	{0x00ab, 0x00ab, "a typographic quotation mark"},
-	{0x00ad, 0x00ad, "an invisible character"},
-	{0x00bb, 0x00bb, "a typographic quotation mark"},
-	{0x2000, 0x200a, "a special space"},
-	{0x200b, 0x200f, "an invisible character"},
-	{0x2018, 0x201f, "a typographic quotation mark"},
-	{0x2028, 0x202e, "an invisible character"},
-	{0x202f, 0x202f, "a special space"},
-	{0x205f, 0x205f, "a special space"},
-	{0x2060, 0x206f, "an invisible character"},
-	{0x3000, 0x3000, "a special space"},
-	{0xfeff, 0xfeff, "an invisible character"},
-};
-
 /* Splits one line. A word loses its quotes in place, which only makes it shorter. */
 struct splitter {
 	char *at; /* the next character to read */
@@ -192,13 +171,10 @@ static int splitter_take_plain(struct splitter *s)
 {
 	uint32_t code;
 	size_t len = text_next_char(s->at, strnlen(s->at, 4), &code);
+	int rc = textfile_check_unquoted(code, s->err);
 
-	for (const struct lookalike *l = lookalikes; l < lookalikes + ARRAY_SIZE(lookalikes); l++) {
-		if (l->first <= code && code <= l->last)
-			return err_set(s->err, -EINVAL,
-				"U+%04X is %s: replace it, or put the value in straight quotes",
-				(unsigned)code, l->what);
-	}
+	if (rc < 0)
+		return rc;
 	memmove(s->to, s->at, len);
 	s->to += len;
 	s->at += len;

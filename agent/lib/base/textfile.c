@@ -147,3 +147,43 @@ int textfile_check(const struct buf *b, const char *name, struct err *err)
 	}
 	return 0;
 }
+
+static const struct lookalike {
+	uint32_t first, last;
+	const char *what;
+} lookalikes[] = {
+	{0x0001, 0x001f, "a control character"},
+	{0x007f, 0x009f, "a control character"},
+	{0x00a0, 0x00a0, "a special space"},
+	{0x00ab, 0x00ab, "a typographic quotation mark"},
+	{0x00ad, 0x00ad, "an invisible character"},
+	{0x00bb, 0x00bb, "a typographic quotation mark"},
+	{0x034f, 0x034f, "an invisible character"},
+	{0x061c, 0x061c, "an invisible character"},
+	{0x115f, 0x1160, "a special space"},
+	{0x1680, 0x1680, "a special space"},
+	{0x180e, 0x180e, "an invisible character"},
+	{0x2000, 0x200a, "a special space"},
+	{0x200b, 0x200f, "an invisible character"},
+	{0x2018, 0x201f, "a typographic quotation mark"},
+	{0x2028, 0x202e, "an invisible character"},
+	{0x202f, 0x202f, "a special space"},
+	{0x205f, 0x205f, "a special space"},
+	{0x2060, 0x206f, "an invisible character"},
+	{0x2800, 0x2800, "a special space"},
+	{0x3000, 0x3000, "a special space"},
+	{0x3164, 0x3164, "a special space"},
+	{0xfeff, 0xfeff, "an invisible character"},
+	{0xffa0, 0xffa0, "a special space"},
+};
+
+int textfile_check_unquoted(uint32_t code, struct err *err)
+{
+	for (const struct lookalike *l = lookalikes; l < lookalikes + ARRAY_SIZE(lookalikes); l++) {
+		if (l->first <= code && code <= l->last)
+			return err_set(err, -EINVAL,
+				"U+%04X is %s: replace it, or put the value in straight quotes",
+				(unsigned)code, l->what);
+	}
+	return 0;
+}

@@ -8,6 +8,7 @@
 #ifndef BASE_TEXTFILE_H
 #define BASE_TEXTFILE_H
 
+#include <stdint.h>
 #include <stdio.h>
 
 #include "base/buf.h"
@@ -25,5 +26,8 @@ int textfile_read_stream(FILE *in, enum textfile_extent extent, const char *name
 int textfile_decode(struct buf *b, const char *name, struct err *err) MUST_CHECK;
 /* -EINVAL: the text is not UTF-8; the error has the line and the remedy. */
 int textfile_check(const struct buf *b, const char *name, struct err *err) MUST_CHECK;
+/* Checks a character outside of quotes. -EINVAL: it is invisible, or one that mail programs and wikis put in the place of
+ * a blank or a quotation mark. */
+int textfile_check_unquoted(uint32_t code, struct err *err) MUST_CHECK;
 
 #endif

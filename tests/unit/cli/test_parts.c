@@ -537,6 +537,8 @@ END_TEST
 
 #define TEN_TIMES(text) text text text text text text text text text text
 
+#define YAML_NOTE "nodes:\n  n1:\n    info.note:\n"
+
 static const struct {
 	const char *text, *why;
 } bad_yaml[] = {
@@ -546,6 +548,16 @@ static const struct {
 	{"[1]", "expected an object, found an array"},
 	{"? [a]\n: b\n", "a key is not a string"},
 	{"", "expected an object"},
+	{YAML_NOTE "      value:\u00a0a\n", "line 4: U+00A0 is a special space: replace it"},
+	{YAML_NOTE "      value:\u202f'1'\n", "line 4: U+202F is a special space"},
+	{YAML_NOTE "      value: \u200ba\n", "line 4: U+200B is an invisible character"},
+	{YAML_NOTE "      value: a\u3000\n", "line 4: U+3000 is a special space"},
+	{YAML_NOTE "      value: \u20181\u2019\n", "line 4: U+2018 is a typographic"},
+	{YAML_NOTE "      value\ufeff: a\n", "line 4: U+FEFF is an invisible character"},
+	{YAML_NOTE "\u00a0     value: a\n", "line 4: U+00A0 is a special space"},
+	{YAML_NOTE "      value: a\n       \u00a0b\n", "lines 4 to 5: U+00A0"},
+	{YAML_NOTE "      value:a\n", "line 4: a space is missing after 'value:'"},
+	{"nodes:\n  n1:\n    groups:\n    -\u00a0a\n", "line 4: U+00A0 is a special space"},
 };
 
 static const struct {
@@ -608,6 +620,36 @@ START_TEST(yaml_that_cannot_be_read_is_refused)
 END_TEST
 
 static const struct {
+	const char *written, *value;
+} yaml_values[] = {
+	{"'a\u00a0b'", "a\u00a0b"},
+	{"\"a\\_b\"", "a\u00a0b"},
+	{"|-\n        \u201ca\u201d", "\u201ca\u201d"},
+	{"K\u00f6ln\tS\u00fcd # a\u00a0comment", "K\u00f6ln\tS\u00fcd"},
+	{"value:a", "value:a"},
+};
+
+START_TEST(yaml_keeps_the_characters_that_are_meant)
+{
+	char *folder = test_folder_new();
+	CLEANUP(freep) char *path = file_join(folder, "main.yaml");
+	CLEANUP(freep)
+	char *text = xasprintf(YAML_NOTE "      value: %s\n", yaml_values[_i].written);
+	CLEANUP(restore_files_done) struct restore_files backup = {};
+	struct err err = {""};
+	const json *note;
+	int rc;
+
+	ck_assert_int_eq(file_replace(path, text, strlen(text), 0600, NULL), 0);
+	rc = restore_files_read(&backup, folder, &err);
+	test_folder_remove(folder);
+	ck_assert_msg(rc == 0, "%s", err.text);
+	note = json_get(json_get(json_get(backup.main, "nodes"), "n1"), "info.note");
+	ck_assert_str_eq(json_text(json_get(note, "value")), yaml_values[_i].value);
+}
+END_TEST
+
+static const struct {
 	const char *data, *lines;
 } consoles[] = {
 	{"# rebp\b\033[Ko\b \boot\a\r\n", "# reboot\n"},
@@ -660,6 +702,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		texts, a_restore_does_not_choose_between_two_files, 0, ARRAY_SIZE(two_files));
 	tcase_add_loop_test(texts, yaml_that_cannot_be_read_is_refused, 0, ARRAY_SIZE(bad_yaml));
+	tcase_add_loop_test(
+		texts, yaml_keeps_the_characters_that_are_meant, 0, ARRAY_SIZE(yaml_values));
 	tcase_add_loop_test(texts, corrections_are_applied_but_no_message_is_overwritten, 0,
 		ARRAY_SIZE(consoles));
 	suite_add_tcase(s, names);
