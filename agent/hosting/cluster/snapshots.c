@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/download.h"
+#include "model/db.h"
 #include "model/keys.h"
 #include "peers/peers.h"
 #include "peers/snapshot_list.h"
@@ -35,6 +36,8 @@
 #define ALONE_MAX (600 * USEC_PER_SEC)
 /* A change of the collective key takes several steps. */
 #define KEY_SETTLED (10 * USEC_PER_SEC)
+/* Time for an import to finish, or for new nodes to get their attributes. */
+#define GROWTH_SETTLED (600 * USEC_PER_SEC)
 
 struct snapshots {
 	const struct runtime *rt;
@@ -46,6 +49,8 @@ struct snapshots {
 	int64_t last_rev;		  /* its mod_revision */
 	int64_t key_rev;		  /* when the collective key was changed; 0: never */
 	usec_t key_seen;		  /* since when that is known */
+	usec_t outgrown_since;		  /* 0: the site has not outgrown the snapshots */
+	int64_t most_nodes;		  /* for the record of the download */
 	struct etcd_snapshot_record made; /* to be written to the key; name "": nothing is */
 	struct download *download;
 	struct peers_call *sending;
@@ -100,6 +105,23 @@ static void snapshots_read_key(struct snapshots *s)
 		s->missing_since = loop_now(s->rt->loop);
 }
 
+static int64_t snapshots_count_nodes(const struct snapshots *s)
+{
+	const struct db *db = replica_db(member_replica(s->member));
+
+	return db ? (int64_t)db_node_count(db) : 0;
+}
+
+static void snapshots_track_growth(struct snapshots *s, usec_t now)
+{
+	int64_t added = snapshots_count_nodes(s) - s->last.most_nodes;
+
+	if (added <= s->last.most_nodes)
+		s->outgrown_since = 0;
+	else if (!s->outgrown_since)
+		s->outgrown_since = now;
+}
+
 static usec_t snapshots_age(const struct snapshots *s)
 {
 	return clock_wall() - s->last.at * USEC_PER_SEC;
@@ -120,6 +142,8 @@ static bool snapshots_due(const struct snapshots *s)
 		return true;
 	/* no member can read the records of an earlier one any more */
 	if (s->last.revision < s->key_rev && loop_now(s->rt->loop) - s->key_seen > KEY_SETTLED)
+		return true;
+	if (s->outgrown_since && loop_now(s->rt->loop) - s->outgrown_since > GROWTH_SETTLED)
 		return true;
 	return !*s->last.copy && age > ALONE_MAX && !snapshots_is_active(s, s->last.by);
 }
@@ -157,6 +181,7 @@ static void snapshots_on_made(
 		snapshots_failed(s, rc, "cannot take the daily etcd snapshot", why);
 	} else {
 		s->made = *made;
+		s->made.most_nodes = s->most_nodes;
 		log_info("etcd", "the snapshot %s@%s was saved in %s", made->by, made->name,
 			s->folder);
 		snapshots_worked(s);
@@ -194,8 +219,10 @@ static void snapshots_make(struct snapshots *s, const struct etcd_members_record
 		.arg = s,
 	};
 
-	if (config.url)
-		s->download = download_new(&config);
+	if (!config.url)
+		return;
+	s->most_nodes = MAX(s->last.most_nodes, snapshots_count_nodes(s));
+	s->download = download_new(&config);
 }
 
 /* ---- files that have disappeared or are damaged ---- */
@@ -373,6 +400,7 @@ void snapshots_update(struct snapshots *s, const struct etcd_members_record *mem
 	bool due;
 
 	snapshots_read_key(s);
+	snapshots_track_growth(s, now);
 	if (!member_quorum(member) || replica_age(member_replica(member)) || !members->n ||
 		!snapshots_publish(s) || s->download || s->sending)
 		return;

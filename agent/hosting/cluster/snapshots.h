@@ -4,6 +4,10 @@
  * The leader sees that there is one of the last SNAPSHOTS_PERIOD. The member that has made it sends it to another one. What
  * the last one is and where it lies is in the key etcd/snapshot, so a new leader neither repeats nor forgets it. What fails
  * is tried again, with growing pauses, at another etcd member or with another server.
+ *
+ * A collective is founded before its nodes are defined. So a snapshot is also due when there are more than twice as many
+ * nodes as any daily one has had. Nodes that are defined again after a loss do not count as growth: those snapshots would
+ * displace the ones from before the loss.
  */
 #ifndef CLUSTER_SNAPSHOTS_H
 #define CLUSTER_SNAPSHOTS_H

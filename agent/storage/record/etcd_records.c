@@ -163,6 +163,7 @@ static const struct field etcd_snapshot_fields[] = {
 	FIELD(struct etcd_snapshot_record, at, "at", FIELD_NUMBER, FIELD_REQUIRED),
 	FIELD(struct etcd_snapshot_record, revision, "revision", FIELD_I64, FIELD_REQUIRED),
 	FIELD(struct etcd_snapshot_record, size, "size", FIELD_U64, FIELD_REQUIRED),
+	FIELD(struct etcd_snapshot_record, most_nodes, "most_nodes", FIELD_COUNT, FIELD_SPARSE),
 	{NULL},
 };
 

@@ -78,7 +78,8 @@ struct etcd_revoked_record {
 	etcd_record_key keys[ETCD_RECORD_KEYS_MAX];
 };
 
-/* {"name":"20261223-034512-r4711","by":"mgt1","copy":"mgt2","at":1797997512,"revision":"4711","size":"2097184"} */
+/* {"name":"20261223-034512-r4711","by":"mgt1","copy":"mgt2","at":1797997512,"revision":"4711","size":"2097184",
+ *  "most_nodes":200} */
 struct etcd_snapshot_record {
 	char name[NAME_MAX_LEN + 1]; /* the file is BY@NAME in the folder of snapshots */
 	char by[NAME_MAX_LEN + 1];   /* the member that has made it, and keeps it */
@@ -86,6 +87,7 @@ struct etcd_snapshot_record {
 	int64_t at;		     /* seconds since 1970 */
 	int64_t revision;	     /* it has at least this one */
 	uint64_t size;
+	int64_t most_nodes; /* in this daily snapshot or an earlier one */
 };
 
 /* {"cluster":"hex","revision":"4711","epoch":412,"at":1797997512.25,"actor":"root","file":"snapshots/…"} */

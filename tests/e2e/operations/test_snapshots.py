@@ -7,9 +7,10 @@ import time
 
 import pytest
 
-from harness.base.wait import wait_until
+from harness.base.wait import holds_for, wait_until
 from harness.etcd.hosting import BuiltIn
 from harness.member.backup import collective, load
+from harness.member.clock import Clock
 
 SECRET = "secret.hardwaremanagementpassword"
 RESTORED = "restored 3 nodes and 3 groups; restored 1 user and 0 user groups\n"
@@ -147,6 +148,32 @@ def test_a_damaged_daily_snapshot_is_replaced(single):
     assert "damaged" in refused(single, "restore", name, "--merge")
     assert wait_until(daily, "another snapshot") != [name]
     assert "(checksum mismatch); replacing it" in single.text
+
+
+@pytest.mark.takes(19)
+def test_a_new_site_has_its_nodes_in_a_snapshot_on_the_first_day(new_site, tmp_path):
+    clock = Clock(tmp_path)
+    site = new_site(confluent=None, env=clock.env)
+    member = site.agent("mgt1", name="mgt1")
+
+    def counts():
+        return {row["nodes"] for row in listed(member)["snapshots"]}
+
+    def counts_ten_minutes_later():
+        clock.jump(601)
+        return counts()
+
+    def define(nodes):
+        wait_until(lambda: member.raw_show()["quorum"], "the lease to be renewed")
+        member.run(f"nodedefine {nodes}")
+
+    member.run("nodegroupdefine rack1")
+    wait_until(lambda: counts_ten_minutes_later() == {0}, "the snapshot of the founding", every=2)
+    for nodes, expected in ("n1", {0, 1}), ("n2-n40", {0, 1, 40}):
+        define(nodes)
+        wait_until(lambda e=expected: counts_ten_minutes_later() == e, f"a snapshot with {nodes}", every=2)
+    define("n41-n80")
+    holds_for(lambda: counts_ten_minutes_later() == {0, 1, 40}, 6, "no snapshot displaces these", every=2)
 
 
 def test_what_etcdctl_has_written_is_restored_as_it_was(single):

@@ -115,7 +115,8 @@ START_TEST(the_record_of_a_snapshot_is_read_as_it_was_written)
 		.copy = "mgt2",
 		.at = 1797997512,
 		.revision = 4711,
-		.size = (uint64_t)1 << 33};
+		.size = (uint64_t)1 << 33,
+		.most_nodes = 200};
 	struct etcd_snapshot_record got;
 	CLEANUP(freep) char *text = etcd_snapshot_encode(&record);
 
@@ -126,6 +127,7 @@ START_TEST(the_record_of_a_snapshot_is_read_as_it_was_written)
 	ck_assert_int_eq(got.at, record.at);
 	ck_assert_int_eq(got.revision, record.revision);
 	ck_assert_uint_eq(got.size, record.size);
+	ck_assert_int_eq(got.most_nodes, record.most_nodes);
 	ck_assert_int_lt(etcd_snapshot_decode(&got, "{}", 2, NULL), 0);
 }
 END_TEST
