@@ -260,14 +260,6 @@ bool attribute_truth(const char *value)
 	return false;
 }
 
-bool attribute_boolean(const char *name, const char *value, bool *ret)
-{
-	const struct attribute *row = attribute_find(name);
-
-	*ret = attribute_truth(value);
-	return row && row->kind == ATTRIBUTE_BOOLEAN;
-}
-
 bool attribute_restricted(const struct attribute *attribute)
 {
 	return attribute->values != ATTRIBUTE_ANY && attribute->values != ATTRIBUTE_USUALLY;

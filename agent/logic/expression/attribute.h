@@ -79,8 +79,6 @@ bool attribute_refers_to_node(const char *name);
 bool attribute_identifies_node(const char *name);
 /* The value of a boolean attribute that is set to this word. The words are upstream's, in any case of letters. */
 bool attribute_truth(const char *value);
-/* True: confluent takes this attribute only as a boolean, {"value":true}; *ret is then the one for this text. */
-bool attribute_boolean(const char *name, const char *value, bool *ret);
 /* True: the row refuses values that it does not list, and therefore expressions. */
 bool attribute_restricted(const struct attribute *attribute);
 /* True: the text names the scheme of a hash, whichever that is, so it is not taken for a password in clear. */

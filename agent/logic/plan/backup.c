@@ -955,7 +955,6 @@ static bool fill_inherits(const struct backup *backup, const struct db *db, cons
 	struct db_value inherited, own;
 	const char *group = fill_find_inherited(db, object, value->name, &inherited);
 	uint32_t node;
-	bool truth;
 
 	if (!group)
 		return false;
@@ -970,8 +969,9 @@ static bool fill_inherits(const struct backup *backup, const struct db *db, cons
 	if (inherited.kind == DB_EXPRESSION)
 		return db_node_evaluate(flat, node, inherited.text, &result, NULL) == 0 &&
 		       text_eq(buf_cstr(&result), own.text);
-	if (attribute_boolean(value->name, inherited.text, &truth))
-		return truth == attribute_truth(own.text);
+	if (db_is_boolean(db, value->name, inherited.text) &&
+		db_is_boolean(db, value->name, own.text))
+		return attribute_truth(inherited.text) == attribute_truth(own.text);
 	return text_eq(inherited.text, own.text);
 }
 
