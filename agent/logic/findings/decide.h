@@ -25,8 +25,6 @@ void findings_add_clock(struct findings *list, const char *member, const char *o
 	const char *consequence);
 /* Replaces the remedy of the row, where the facts rule out the cause that it is for. */
 void finding_set_remedy(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Continues the sentence with what may have the value of an attribute. The quote begins with its punctuation. */
-void finding_set_quote(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Makes it the remedy to run this command on the member. */
 void finding_set_command(struct finding *finding, const char *command);
 

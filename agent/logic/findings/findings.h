@@ -57,7 +57,7 @@ struct finding {
 	int64_t until; /* when it will end, in seconds since 1970; 0: not known */
 	bool silenced;
 	bool minor;	   /* it is too small to have the consequences that its row lists */
-	bool returns;	   /* its member is offline but expected back, so no remedy may delete it */
+	bool returns;	   /* its member is offline but expected back */
 	bool stale;	   /* the text ends with "(as last known)" */
 	bool local_remedy; /* the remedy names the member, so it does not serve for others */
 	bool names_first;  /* it is merged, and has nothing but its members before the colon */
@@ -118,6 +118,8 @@ void finding_set_sentence(struct finding *finding, const char *sentence);
 void finding_set_local_remedy(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Says in the text that the finding is only the last known state. */
 void finding_set_stale(struct finding *finding);
+/* Continues the sentence with what may have the value of an attribute. The quote begins with its punctuation. */
+void finding_set_quote(struct finding *finding, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* True: both have parts, and their sentences differ only in the member. */
 bool findings_are_alike(const struct finding *a, const struct finding *b);
 /* Returns the sentence for so many members, without its quote. The finding must have parts. The caller frees the result. */

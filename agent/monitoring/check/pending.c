@@ -43,6 +43,7 @@ struct pending {
 	size_t n_addresses;
 	struct group groups[GROUPS_MAX];
 	size_t n_groups;
+	char *invalid; /* the first error in a node's candidates; NULL: none */
 };
 
 /* One node in one slice. */
@@ -200,10 +201,16 @@ static void visit_node(struct visit *v)
 	if (p->n_addresses == addresses)
 		visit_report(v, FINDING_PENDING_UNKNOWN, "", NULL);
 	set = candidates_of(v->candidates, v->node, NULL, &why);
+	if (why) {
+		visit_report(v, FINDING_PENDING_INVALID, "", NULL);
+		if (!p->invalid)
+			p->invalid = xstrdup(why);
+		return;
+	}
 	bitset_copy(&active, &p->active);
 	if (set)
 		bitset_intersect(&active, set);
-	if (why || bitset_empty(&active))
+	if (bitset_empty(&active))
 		visit_report(v, FINDING_PENDING_CANDIDATES, "", NULL);
 	else
 		visit_profile(v, profile, pxe, set);
@@ -260,8 +267,11 @@ void pending_add_findings(const struct pending *p, struct findings *list)
 		CLEANUP(freep)
 		char *detail = xasprintf("%s%s%s", buf_cstr(&g->names),
 			g->n > NAMED_MAX ? ", and more" : "", g->reason);
+		struct finding *finding =
+			findings_add_named(list, g->id, NULL, g->n, detail, g->profile);
 
-		findings_add_named(list, g->id, NULL, g->n, detail, g->profile);
+		if (g->id == FINDING_PENDING_INVALID)
+			finding_set_quote(finding, "; for example: %s", p->invalid);
 	}
 }
 
@@ -297,6 +307,7 @@ void pending_free(struct pending *p)
 	}
 	bitset_done(&p->active);
 	free(p->addresses);
+	free(p->invalid);
 	free(p->reports);
 	free(p->names);
 	free(p);

@@ -419,7 +419,8 @@ def test_pending_nodes_that_cannot_boot_are_named(dep):
     for line in ("p1 deployment.pendingprofile=local", "p3 id.uuid= net.a.hwaddr=02:00:00:00:00:0A",
                  "p4 collective.managercandidates=gone", "p5 deployment.useinsecureprotocols=never",
                  "p6 deployment.useinsecureprotocols=never deployment.pendingprofile=pxe",
-                 "p7 deployment.pendingprofile=local collective.managercandidates=mgt1"):
+                 "p7 deployment.pendingprofile=local collective.managercandidates=mgt1",
+                 "p8 custom.heads=mgt1", "p8 collective.managercandidates={custom.heads}", "p8 custom.heads=mgt[1"):
         agent.run("nodeattrib " + line)
     agent.run("nodedefine twin groups=everything net.hwaddr=02:00:00:00:00:0a")
     agent.run("nodedefine p601 deployment.pendingprofile=tiny deployment.useinsecureprotocols=always")
@@ -438,9 +439,10 @@ def test_pending_nodes_that_cannot_boot_are_named(dep):
     expect_finding("pending_unknown", report, text=": p601")
     expect_finding("pending_twin", report, text="twin (02:00:00:00:00:0a of p3)")
     expect_finding("pending_candidates", report, text=": p4")
+    expect_finding("pending_invalid", report, text="1 pending node has invalid candidates: p8; for example: ")
     expect_finding("pending_https", report, text=": p5")
     expect_finding("pending_pxe", report, text=": p6 (pxe)")
-    assert report["pending"] == 601 and len(report["findings"]) == 7
+    assert report["pending"] == 601 and len(report["findings"]) == 8
 
 
 def test_what_is_installed_and_what_root_may_not_read(dep):
