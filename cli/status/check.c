@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/wrap.h"
+#include "cli/status/status_screen.h"
 #include "wire/envelope.h"
 
 #define TIMEOUT	    (8 * USEC_PER_SEC)
@@ -99,9 +100,7 @@ static void print_answer(FILE *out, const json *answer)
 	if (json_count(json_at(answer, "findings")))
 		fputc('\n', out);
 	json_foreach (it, json_at(answer, json_at(answer, "merged") ? "merged" : "findings")) {
-		CLEANUP(freep)
-		char *text = xasprintf("%s. %s [%s]", answer_text(it, "text"),
-			answer_text(it, "remedy"), answer_text(it, "id"));
+		CLEANUP(freep) char *text = status_screen_finding(it);
 
 		output_printf(out, "%-*s", LEVEL_WIDTH,
 			answer_is_set(it, "silenced") ? "silenced" : answer_text(it, "level"));

@@ -350,11 +350,12 @@ static void print_etcd_servers(const struct printer *p, const json *servers)
 
 /* ---- findings ---- */
 
-static char *finding_text(const json *finding)
+char *status_screen_finding(const json *finding)
 {
 	const char *remedy = answer_text(finding, "remedy");
 
-	return xasprintf("%s%s%s", answer_shown(finding, "text"), *remedy ? ". " : "", remedy);
+	return xasprintf("%s%s%s [%s]", answer_shown(finding, "text"), *remedy ? ". " : "", remedy,
+		answer_shown(finding, "id"));
 }
 
 static void print_finding(const struct printer *p, const json *finding, const char *text)
@@ -400,7 +401,7 @@ static size_t list_findings(const struct printer *p, size_t room, bool print)
 	const json *it;
 
 	json_foreach (it, json_at(p->answer, merged ? "merged" : "findings")) {
-		CLEANUP(freep) char *text = finding_text(it);
+		CLEANUP(freep) char *text = status_screen_finding(it);
 		size_t needs = finding_lines(p, text);
 		bool ends = !json_next(it) && !silenced; /* no line of counts would follow */
 		bool critical = text_eq(answer_text(it, "level"), "critical");

@@ -18,5 +18,7 @@ struct status_screen {
 };
 
 void status_screen_print(FILE *out, const json *answer, const struct status_screen *screen);
+/* Returns "TEXT. REMEDY [ID]". The caller frees it. */
+char *status_screen_finding(const json *finding);
 
 #endif

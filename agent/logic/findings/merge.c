@@ -100,8 +100,8 @@ static bool has_member_as_heading(const struct finding *f)
 	return rest && (!*rest || *rest == ':');
 }
 
-/* One remedy stands for all offline members, so it advises deletion only if none is expected back. The caller frees it. */
-static char *offline_remedy(const struct findings *list, const char *example)
+/* One remedy stands for all offline members, so it advises waiting only if all are expected back. The caller frees it. */
+static char *offline_remedy(const struct findings *list)
 {
 	size_t offline = 0, returning = 0;
 
@@ -111,9 +111,7 @@ static char *offline_remedy(const struct findings *list, const char *example)
 	}
 	if (returning == offline)
 		return xstrdup("Wait for them to come back, or start them");
-	if (returning)
-		return xstrdup("Start them, or see the remedy for each: collective status --all");
-	return xasprintf("Start them, or delete each, as in: collective delete %s", example);
+	return xstrdup("Start them, or see the remedy for each: collective status --all");
 }
 
 static void add_merged(const struct findings *list, struct findings *lines, const struct finding *f,
@@ -127,7 +125,7 @@ static void add_merged(const struct findings *list, struct findings *lines, cons
 
 	if (is_offline(f)) {
 		text = xasprintf("%zu members are offline: %s", n, names);
-		remedy = offline_remedy(list, *members);
+		remedy = offline_remedy(list);
 	} else {
 		text = equal ? plural_text(f, n, names, &public_text)
 			     : similar_text(f, n, names, &public_text);

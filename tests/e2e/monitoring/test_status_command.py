@@ -80,6 +80,8 @@ def test_three_servers_say_which_may_be_stopped(new_site):
 
     assert mgt1.collective("pause").rc == 0
     assert (can_stop(mgt1, "mgt2"), can_stop(mgt1, "mgt3")) == (["paused"], [])
+    (finding,) = re.findall(r"(?m)^warning  automatic moves are paused\. .* \[(\w+)\]$", screen(mgt1, "are paused"))
+    assert mgt1.collective("status", "--wait", "--ignore", finding).rc == 0
     assert mgt1.collective("resume").rc == 0
     mgt1.run("nodedefine only collective.manager=mgt2 collective.managercandidates=mgt2")
     mgt1.run("nodedefine fixed collective.manager=mgt2")

@@ -343,7 +343,7 @@ def test_the_page_follows_a_failover(new_site, short_leases, browser):
     wait_shown(browser, "h1", "Collective is DEGRADED")
     wait_shown(browser, "#findings li", "^warning mgt1 is offline")
     wait_shown(browser, "#history li", "^failover .*400 nodes: mgt1 → mgt2, mgt3$")
-    assert "collective delete mgt1" in browser.texts(".remedy code")
+    assert "delete" not in " ".join(browser.texts(".remedy"))
     check_layouts(browser, "degraded")
     (leader,) = [member for member in (mgt2, mgt3) if get(member, "/leader")[0] == 200]
     found = wait_metrics(leader, {
@@ -454,6 +454,7 @@ def test_the_only_server_that_is_up_shows_what_is_last_known(new_site, short_lea
         wait_shown(browser, "#members-title", r"(?i)as last known \d+ \w+ ago")
         wait_shown(browser, "#history li", "storm")
         assert browser.texts("#members li.critical h3") == ["mgt2", "mgt3"]
+        assert "collective resume" in browser.texts(".remedy code")
         check_layouts(browser, name)
     mgt2.power_on()
     assert "stale" not in wait_rows(mgt1, "answers nodes", [(None, 15), (None, 15), (None, 0)])

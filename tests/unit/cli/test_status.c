@@ -91,8 +91,8 @@ static json *degraded(void)
 	add_member(answer, 1, "leader", "in sync", 1000);
 	add_member(answer, 2, "active", "in sync", 1000);
 	add_member(answer, 3, "offline", "down", 0);
-	add_finding(answer, "warning", "mgt3 is offline since 09:14",
-		"Start it, or: collective delete mgt3");
+	json_set_str(add_finding(answer, "warning", "mgt3 is offline since 09:14", "Start it"),
+		"id", "offline");
 	return answer;
 }
 
@@ -137,7 +137,7 @@ START_TEST(the_screen_has_verdict_members_and_findings)
 		"mgt2    10.0.0.2  active         voter, in sync   1000  3.15.6     0.3.0\n"
 		"mgt3    10.0.0.3  offline 4 min  voter, DOWN         0  -          0.3.0\n"
 		"\n"
-		"warning  mgt3 is offline since 09:14. Start it, or: collective delete mgt3\n");
+		"warning  mgt3 is offline since 09:14. Start it [offline]\n");
 	ck_assert_ptr_nonnull(strstr(coloured, "is \033[1;33mDEGRADED\033[0m: it"));
 	ck_assert_ptr_nonnull(strstr(coloured, "  \033[1;31mvoter, DOWN\033[0m         0  -"));
 }
@@ -217,7 +217,7 @@ START_TEST(no_critical_finding_is_left_out)
 			"id", "same");
 	}
 	text = screen_of(answer, (struct status_screen){0});
-	ck_assert_msg(strstr(text, "\ncritical number 30\nand 5 more findings (") &&
+	ck_assert_msg(strstr(text, "\ncritical number 30 [same]\nand 5 more findings (") &&
 			      !strstr(text, "more members"),
 		"%s", text);
 	show_attention_check(out, answer, NULL);
@@ -270,7 +270,7 @@ static const struct {
 	{"status --json", STATUS, SAY("{\"verdict\":\"ok\",\"later\":1}"), CLI_OK,
 		"{\"verdict\":\"ok\",\"later\":1}\n", ""},
 	{"status", STATUS, SAY("{\"verdict\":\"ok\",\"members\":3,\"findings\":[7]}"), CLI_OK,
-		"Collective is OK\n\n?        ?\n", ""},
+		"Collective is OK\n\n?        ? [?]\n", ""},
 	{"status", STATUS, SAY("{}"), CLI_FAILED, "",
 		"unexpected answer from collectived: 'verdict' is missing\n"},
 	{"status --wait --json", FRESH, SAY(NOTICES), CLI_OK, NOTICES "\n", ""},
@@ -336,7 +336,7 @@ END_TEST
 static const struct {
 	const char *before, *command, *after;
 } remedies[] = {
-	{"Start it, or: ", "collective delete mgt3", ""},
+	{"When it is ready for nodes: ", "collective undrain mgt3", ""},
 	{"", "collective show -v", " on mgt1 has its output"},
 	{"Correct the file, then: ", "collectived -t && systemctl reload collectived", ""},
 	{"On mgt1: ", "osdeploy initialize -u -s -a -t -p,", " and restart the web server"},

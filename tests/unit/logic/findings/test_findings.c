@@ -386,6 +386,9 @@ START_TEST(what_is_not_known_is_not_ok)
 }
 END_TEST
 
+#define START_IT                                                                                   \
+	"Start it; if it is lost for good, see \"Replace a dead server\" in the operation guide"
+
 START_TEST(rows_about_members)
 {
 	facts.leader = NULL;
@@ -394,7 +397,7 @@ START_TEST(rows_about_members)
 		.name = "mgt3", .eligible = true, .since = 1, .since_text = "09:14"};
 	lose_voter();
 	expect_finding("offline", "degraded", "mgt3 is offline since 09:14");
-	ck_assert_str_eq(list.at[0].remedy, "Start it, or: collective delete mgt3");
+	ck_assert_str_eq(list.at[0].remedy, START_IT);
 	ck_assert_str_eq(verdict.summary, "it can lose no further server");
 	members[1].draining = true;
 	expect_finding("draining", "degraded", "mgt2 is being drained");
@@ -421,11 +424,11 @@ static void expect_offline_remedy(const char *remedy)
 	findings_merge(&list, &lines);
 	ck_assert_str_eq(lines.at[0].id, "offline");
 	ck_assert_str_eq(lines.at[0].remedy, remedy);
-	for (size_t i = 1; i < lines.n; i++)
-		ck_assert_ptr_null(strstr(lines.at[i].remedy, "delete"));
+	for (size_t i = 0; i < list.n; i++)
+		ck_assert_ptr_null(strstr(list.at[i].remedy, "delete"));
 }
 
-START_TEST(no_remedy_deletes_a_member_whose_absence_is_planned)
+START_TEST(no_remedy_deletes_a_member_that_is_offline)
 {
 	site(5, 5);
 	members[4].active = false;
@@ -435,12 +438,12 @@ START_TEST(no_remedy_deletes_a_member_whose_absence_is_planned)
 	expect_offline_remedy("Wait for it to come back, or start it");
 	members[3].active = false;
 	expect_offline_remedy("Start them, or see the remedy for each: collective status --all");
-	ck_assert_str_eq(list.at[0].remedy, "Start it, or: collective delete mgt4");
+	ck_assert_str_eq(list.at[0].remedy, START_IT);
 	members[3].shut_down = true;
 	expect_offline_remedy("Wait for them to come back, or start them");
 	site(5, 5);
 	members[3].active = members[4].active = false;
-	expect_offline_remedy("Start them, or delete each, as in: collective delete mgt4");
+	expect_offline_remedy("Start them, or see the remedy for each: collective status --all");
 }
 END_TEST
 
@@ -647,7 +650,7 @@ static Suite *make_suite(void)
 	tcase_add_test(t, rows_about_this_member);
 	tcase_add_test(t, what_is_not_known_is_not_ok);
 	tcase_add_test(t, rows_about_members);
-	tcase_add_loop_test(t, no_remedy_deletes_a_member_whose_absence_is_planned, 0, 3);
+	tcase_add_loop_test(t, no_remedy_deletes_a_member_that_is_offline, 0, 3);
 	tcase_add_test(t, the_manual_says_what_each_placeholder_stands_for);
 	tcase_add_test(t, rows_about_etcd);
 	tcase_add_test(t, rows_about_nodes);
