@@ -158,6 +158,17 @@ static int parse_checked_scalar(
 	return 0;
 }
 
+/* The parser may notice a mistake only in a later line. */
+static int parse_error(const yaml_parser_t *parser, struct err *err)
+{
+	size_t line = parser->problem_mark.line + 1;
+
+	if (!parser->context || parser->context_mark.line + 1 == line)
+		return err_set(err, -EINVAL, "invalid YAML on line %zu: %s", line, parser->problem);
+	return err_set(err, -EINVAL, "invalid YAML on line %zu: %s %s on line %zu", line,
+		parser->problem, parser->context, parser->context_mark.line + 1);
+}
+
 /* Reads the next value. *ret is NULL at the end of a mapping, a sequence or the file. */
 static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **ret, struct err *err)
 {
@@ -169,8 +180,7 @@ static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **r
 	do {
 		yaml_event_delete(&event);
 		if (!yaml_parser_parse(parser, &event))
-			return err_set(err, -EINVAL, "invalid YAML on line %zu: %s",
-				parser->problem_mark.line + 1, parser->problem);
+			return parse_error(parser, err);
 	} while (event.type == YAML_STREAM_START_EVENT || event.type == YAML_DOCUMENT_START_EVENT);
 	if (event.type == YAML_ALIAS_EVENT || depth > JSON_DEPTH_MAX)
 		return err_set(err, -EINVAL, "line %zu: aliases and deep nesting are not supported",

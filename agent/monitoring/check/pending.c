@@ -271,7 +271,7 @@ void pending_add_findings(const struct pending *p, struct findings *list)
 			findings_add_named(list, g->id, NULL, g->n, detail, g->profile);
 
 		if (g->id == FINDING_PENDING_INVALID)
-			finding_set_quote(finding, "; for example: %s", p->invalid);
+			finding_set_quote(finding, ": %s", p->invalid);
 	}
 }
 

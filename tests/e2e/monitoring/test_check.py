@@ -439,7 +439,7 @@ def test_pending_nodes_that_cannot_boot_are_named(dep):
     expect_finding("pending_unknown", report, text=": p601")
     expect_finding("pending_twin", report, text="twin (02:00:00:00:00:0a of p3)")
     expect_finding("pending_candidates", report, text=": p4")
-    expect_finding("pending_invalid", report, text="1 pending node has invalid candidates: p8; for example: ")
+    expect_finding("pending_invalid", report, text="1 pending node has invalid candidates (p8): ")
     expect_finding("pending_https", report, text=": p5")
     expect_finding("pending_pxe", report, text=": p6 (pxe)")
     assert report["pending"] == 601 and len(report["findings"]) == 8

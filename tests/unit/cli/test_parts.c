@@ -557,7 +557,7 @@ static const struct {
 	{YAML_NOTE "\u00a0     value: a\n", "line 4: U+00A0 is a special space"},
 	{YAML_NOTE "      value: a\n       \u00a0b\n", "lines 4 to 5: U+00A0"},
 	{YAML_NOTE "      value:a\n", "line 4: a space is missing after 'value:'"},
-	{"nodes:\n  n1:\n    groups:\n    -\u00a0a\n", "line 4: U+00A0 is a special space"},
+	{"nodes:\n  n1:\n    groups:\n    -\u00a0a\n", "a simple key on line 4"},
 };
 
 static const struct {

@@ -111,7 +111,7 @@ START_TEST(the_headline_leaves_details_to_the_finding)
 {
 	CLEANUP(freep) char *summary = xasprintf("%s%s", headlines[_i].finding, headlines[_i].rest);
 	CLEANUP(freep)
-	char *wanted = xasprintf("Collective is DEGRADED: %s\n\nwarning  %s\n",
+	char *wanted = xasprintf("Collective is DEGRADED: %s\n\nwarning  %s [?]\n",
 		headlines[_i].headline, headlines[_i].finding);
 	CLEANUP(json_freep) json *answer = new_answer("degraded", summary);
 	CLEANUP(freep) char *text = NULL;
