@@ -330,3 +330,6 @@ esac
     @property
     def power(self):
         return "on" if (self.folder / "chassis.power").read_text() == "1\n" else "off"
+
+    def close(self):
+        self.process.kill()
