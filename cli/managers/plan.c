@@ -18,14 +18,21 @@ struct plan_state {
 static void plan_print_move(FILE *out, const json *row)
 {
 	int64_t nodes = answer_count(row, "nodes");
-	const char *separator = "";
+	const char *separator = "", *fault = "";
 	const json *it;
 
+	if (json_get(row, "outage"))
+		fault = ", can't drive hardware";
+	else if (json_get(row, "cut_off"))
+		fault = ", can't reach BMCs";
 	output_printf(out, "%s (%" PRId64 " node%s%s): ", answer_shown(row, "member"), nodes,
-		nodes == 1 ? "" : "s", json_get(row, "outage") ? ", can't drive hardware" : "");
+		nodes == 1 ? "" : "s", fault);
 	json_foreach (it, json_at(row, "to")) {
 		output_printf(out, "%s%" PRId64 " to %s", separator, answer_count(it, "nodes"),
 			answer_shown(it, "member"));
+		if (json_get(it, "out_of_reach"))
+			output_printf(out, " (which can't reach the BMCs of %" PRId64 ")",
+				answer_count(it, "out_of_reach"));
 		separator = ", ";
 	}
 	fputc('\n', out);
@@ -48,6 +55,10 @@ static void plan_print_left(FILE *out, const json *row)
 			 "show)",
 				"neither their manager nor another candidate can drive hardware "
 				"(collective show)"}},
+		{"unreached", "not moved",
+			{"its manager can't reach its BMC, and no working candidate is known to",
+				"their manager can't reach their BMCs, and no working candidate is "
+				"known to"}},
 		{"waits", "moved later",
 			{"failover.delay or failover.hold_down has not passed",
 				"failover.delay or failover.hold_down has not passed"}},

@@ -10,11 +10,13 @@
 
 #include "base/mem.h"
 
-/* A node that may take part in evening out: it has candidates, and its manager is available. */
 struct planner_node {
 	uint32_t node, manager;
+	uint32_t preferred; /* eligible, or PLANNER_NOBODY */
 	const struct bitset *candidates;
-	const struct bitset *capable; /* it goes only to these; NULL: to any candidate */
+	struct planner_limits limits;
+	/* A manager that is active gives a node up only to a member that has what it lacks. */
+	bool needs_program, needs_reach;
 };
 
 /* A node whose manager is available, but that prefers another eligible member. */
@@ -30,7 +32,7 @@ struct planner {
 	size_t (*counts)[PLANNER_VERDICTS]; /* nodes by member (n: without manager) and verdict */
 	usec_t wakeup, all_due;
 
-	struct planner_node *staying;
+	struct planner_node *staying; /* they have candidates, and their manager is available */
 	size_t n_staying;
 	struct planner_displaced *displaced;
 	size_t n_displaced;
@@ -40,10 +42,71 @@ struct planner {
 	struct balance *balance; /* NULL until planner_balance() */
 };
 
-static inline bool planner_is_available(const struct planner *p, uint32_t member)
+/* ---- how well a member suits a node ---- */
+
+/* From worst to best. Each rule of this file that asks whether a member works compares these. */
+enum fitness {
+	FIT_NONE, /* it can't have the node */
+	FIT_CUT_OFF,
+	FIT_OUT_OF_SERVICE,
+	FIT_DRAINED,
+	FIT_FAILING,
+	FIT_HELD_DOWN,
+	FIT_BEST,
+
+	FIT_WORKS = FIT_DRAINED,     /* from here on it can drive the node, */
+	FIT_AVAILABLE = FIT_FAILING, /* may get it by a drain, */
+	FIT_WELCOME = FIT_HELD_DOWN, /* and by a rebalance or a preference */
+};
+
+static usec_t planner_held_until(const struct planner *p, const struct planner_member *m)
 {
-	return p->members[member].active && !p->members[member].draining &&
-	       p->members[member].outage == OUTAGE_NONE && !p->members[member].shut_down;
+	return m->moved_at ? usec_add(m->moved_at, p->config.hold_down) : 0;
+}
+
+/* No node suits the member better than this. */
+static enum fitness member_fitness(const struct planner *p, uint32_t member)
+{
+	const struct planner_member *m = &p->members[member];
+
+	if (!m->active || m->shut_down)
+		return FIT_NONE;
+	if (m->outage != OUTAGE_NONE)
+		return FIT_OUT_OF_SERVICE;
+	if (m->draining)
+		return FIT_DRAINED;
+	if (m->failing)
+		return FIT_FAILING;
+	return planner_held_until(p, m) > p->config.now ? FIT_HELD_DOWN : FIT_BEST;
+}
+
+/* member may be any number, such as PLANNER_NOBODY. */
+static enum fitness fitness(
+	const struct planner *p, const struct planner_node *node, uint32_t member)
+{
+	const struct planner_reach *reach = node->limits.reach;
+	enum fitness fit;
+
+	if (member >= p->n || (node->needs_program && p->members[member].no_program))
+		return FIT_NONE;
+	fit = member_fitness(p, member);
+	if (!reach)
+		return fit;
+	if (node->needs_reach && !bitset_has(&reach->reaching, member))
+		return FIT_NONE;
+	if (bitset_has(&reach->cut_off, member))
+		return MIN(fit, FIT_CUT_OFF);
+	if (bitset_has(&reach->unprobed, member))
+		return MIN(fit, FIT_OUT_OF_SERVICE);
+	return fit;
+}
+
+void planner_reach_done(struct planner_reach *reach)
+{
+	bitset_done(&reach->reaching);
+	bitset_done(&reach->unprobed);
+	bitset_done(&reach->cut_off);
+	bitset_done(&reach->overdue);
 }
 
 static bool is_capable(const struct bitset *capable, uint32_t member)
@@ -51,11 +114,26 @@ static bool is_capable(const struct bitset *capable, uint32_t member)
 	return !capable || bitset_has(capable, member);
 }
 
-bool planner_is_eligible(const struct planner *p, const struct bitset *candidates, uint32_t member)
+static struct planner_node planner_node_of(const struct planner *p, const struct bitset *candidates,
+	const struct planner_limits *limits, uint32_t preferred)
 {
-	return member < p->n && candidates && bitset_has(candidates, member) &&
-	       planner_is_available(p, member);
+	struct planner_node node = {.preferred = PLANNER_NOBODY, .candidates = candidates};
+
+	if (limits)
+		node.limits = *limits;
+	if (candidates && fitness(p, &node, preferred) >= FIT_AVAILABLE &&
+		bitset_has(candidates, preferred))
+		node.preferred = preferred;
+	return node;
 }
+
+bool planner_is_eligible(const struct planner *p, const struct bitset *candidates,
+	const struct planner_limits *limits, uint32_t member)
+{
+	return planner_node_of(p, candidates, limits, member).preferred != PLANNER_NOBODY;
+}
+
+/* ---- names ---- */
 
 static const char *const verdicts[PLANNER_VERDICTS] = {
 	[PLANNER_STAYS] = "stays",
@@ -67,6 +145,7 @@ static const char *const verdicts[PLANNER_VERDICTS] = {
 	[PLANNER_FIXED] = "fixed",
 	[PLANNER_KEPT] = "kept",
 	[PLANNER_STRANDED] = "stranded",
+	[PLANNER_UNREACHED] = "unreached",
 	[PLANNER_UNMANAGED] = "unmanaged",
 };
 
@@ -74,8 +153,19 @@ static const char *const causes[] = {
 	[PLANNER_GONE] = "failover",
 	[PLANNER_DRAINED] = "drain",
 	[PLANNER_OUTAGE] = "outage",
+	[PLANNER_CUT_OFF] = "unreachable BMCs",
 	[PLANNER_BALANCED] = "rebalance",
 };
+
+const char *planner_verdict_name(enum planner_verdict verdict)
+{
+	return verdicts[verdict];
+}
+
+const char *planner_cause_name(enum planner_cause cause)
+{
+	return causes[cause];
+}
 
 /* ---- balancing ---- */
 
@@ -141,7 +231,7 @@ static struct balance *balance_new(const struct planner *p, size_t max)
 	memset(b->head, 0xff, b->n * sizeof(*b->head));
 	memset(b->fit, 0xff, (size_t)b->n * b->n * sizeof(*b->fit));
 	for (uint32_t i = 0; i < b->n; i++)
-		b->stuck[i] = !planner_is_available(p, i);
+		b->stuck[i] = member_fitness(p, i) < FIT_AVAILABLE;
 	return b;
 }
 
@@ -182,10 +272,13 @@ static uint32_t balance_find(struct planner *p, uint32_t from, uint32_t to)
 	uint32_t *node = &b->fit[(size_t)from * b->n + to];
 
 	for (; *node != NONE; *node = b->next[*node], b->work--) {
+		const struct planner_node *staying = &p->staying[*node];
+
 		if (b->work <= 0)
 			return NONE;
-		if (!b->moved[*node] && bitset_has(p->staying[*node].candidates, to) &&
-			is_capable(p->staying[*node].capable, to))
+		if (!b->moved[*node] && bitset_has(staying->candidates, to) &&
+			is_capable(staying->limits.capable, to) &&
+			fitness(p, staying, to) >= FIT_WELCOME)
 			return *node;
 	}
 	return NONE;
@@ -216,8 +309,8 @@ static uint32_t balance_emptiest(struct planner *p, uint32_t from, uint32_t *ret
 	for (uint32_t i = 0; i < p->balance->n; i++) {
 		uint32_t node;
 
-		if (!planner_is_available(p, i) || p->members[i].failing ||
-			!evens_out(p, from, i) || (best != NONE && p->load[i] >= p->load[best]))
+		if (member_fitness(p, i) < FIT_WELCOME || !evens_out(p, from, i) ||
+			(best != NONE && p->load[i] >= p->load[best]))
 			continue;
 		node = balance_find(p, from, i);
 		if (node == NONE)
@@ -251,7 +344,7 @@ static void balance_move(struct planner *p, uint32_t node, uint32_t from, uint32
 	/* `to` may have a node to give now, and others may have one for `from` */
 	b->stuck[to] = false;
 	for (uint32_t i = 0; i < b->n; i++)
-		if (planner_is_available(p, i) && evens_out(p, i, from) &&
+		if (member_fitness(p, i) >= FIT_AVAILABLE && evens_out(p, i, from) &&
 			b->fit[(size_t)i * b->n + from] != NONE)
 			b->stuck[i] = false;
 }
@@ -306,24 +399,7 @@ bool planner_balance(struct planner *p, size_t max)
 	return false;
 }
 
-/* ---- single nodes ---- */
-
-const char *planner_verdict_name(enum planner_verdict verdict)
-{
-	return verdicts[verdict];
-}
-
-const char *planner_cause_name(enum planner_cause cause)
-{
-	return causes[cause];
-}
-
 /* ---- members ---- */
-
-static usec_t planner_held_until(const struct planner *p, const struct planner_member *m)
-{
-	return m->moved_at ? usec_add(m->moved_at, p->config.hold_down) : 0;
-}
 
 bool planner_member_loses_nodes(const struct planner_member *m)
 {
@@ -373,61 +449,40 @@ size_t planner_load(const struct planner *p, uint32_t member)
 
 /* ---- nodes ---- */
 
-/* How well a member suits nodes that have to move; 0: it can't have them. */
-static int planner_rank(const struct planner *p, const struct planner_member *m)
+/* Among the capable candidates: the preferred member if it is welcome. Otherwise the fittest one; among equals the one
+ * with the fewest nodes. PLANNER_NOBODY: none of them can have the node. */
+static uint32_t planner_best(
+	const struct planner *p, const struct planner_node *node, const struct bitset *capable)
 {
-	if (!m->active || m->shut_down)
-		return 0;
-	if (m->outage != OUTAGE_NONE)
-		return 1;
-	if (m->draining)
-		return 2;
-	if (m->failing)
-		return 3;
-	return planner_held_until(p, m) > p->config.now ? 4 : 5;
-}
-
-/* Among the capable candidates: the preferred member, which is eligible or PLANNER_NOBODY. Otherwise the one of the
- * highest rank; among equals the one with the fewest nodes. PLANNER_NOBODY: none of them is active. */
-static uint32_t planner_best(const struct planner *p, const struct bitset *candidates,
-	const struct bitset *capable, uint32_t preferred, bool needs_program)
-{
+	enum fitness best_fit = FIT_NONE;
 	uint32_t best = PLANNER_NOBODY, m;
-	int best_rank = 0;
 
-	if (preferred != PLANNER_NOBODY && is_capable(capable, preferred) &&
-		!p->members[preferred].failing &&
-		!(needs_program && p->members[preferred].no_program))
-		return preferred;
-	bitset_foreach (m, candidates) {
-		int rank = m < p->n && !(needs_program && p->members[m].no_program)
-				   ? planner_rank(p, &p->members[m])
-				   : 0;
+	if (fitness(p, node, node->preferred) >= FIT_WELCOME &&
+		is_capable(capable, node->preferred))
+		return node->preferred;
+	bitset_foreach (m, node->candidates) {
+		const enum fitness fit = fitness(p, node, m);
 
-		if (!is_capable(capable, m))
+		if (fit == FIT_NONE || !is_capable(capable, m))
 			continue;
-		if (rank > best_rank || (rank && rank == best_rank && p->load[m] < p->load[best])) {
+		if (fit > best_fit || (fit == best_fit && p->load[m] < p->load[best])) {
 			best = m;
-			best_rank = rank;
+			best_fit = fit;
 		}
 	}
 	return best;
 }
 
-/* The best capable candidate, unless that one is not available and another candidate has a higher rank. */
-static uint32_t planner_choose(const struct planner *p, const struct bitset *candidates,
-	const struct bitset *capable, uint32_t preferred, bool needs_program)
+/* The best capable candidate, unless that one is not available and another candidate is fitter. */
+static uint32_t planner_choose(const struct planner *p, const struct planner_node *node)
 {
-	const uint32_t best = planner_best(p, candidates, capable, preferred, needs_program);
+	const uint32_t best = planner_best(p, node, node->limits.capable);
 	uint32_t any;
 
-	if (!capable || (best != PLANNER_NOBODY && planner_is_available(p, best)))
+	if (!node->limits.capable || fitness(p, node, best) >= FIT_AVAILABLE)
 		return best;
-	any = planner_best(p, candidates, NULL, preferred, needs_program);
-	if (best == PLANNER_NOBODY ||
-		planner_rank(p, &p->members[any]) > planner_rank(p, &p->members[best]))
-		return any;
-	return best;
+	any = planner_best(p, node, NULL);
+	return fitness(p, node, any) > fitness(p, node, best) ? any : best;
 }
 
 /* The verdict on a node whose manager keeps its nodes. */
@@ -474,32 +529,8 @@ static usec_t planner_due_at(
 	return due;
 }
 
-static enum planner_verdict planner_judge(struct planner *p, uint32_t manager,
-	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred,
-	uint32_t *to)
+static enum planner_verdict planner_move_at(struct planner *p, usec_t due)
 {
-	const struct planner_member *m = &p->members[manager];
-	const bool failed = m->active && m->outage == OUTAGE_FAILED;
-	bool resort; /* no candidate is available, though one may be active */
-	usec_t due = 0;
-
-	if (!planner_member_loses_nodes(m))
-		return planner_judge_staying(p, manager, candidates);
-	if (!candidates)
-		return PLANNER_FIXED;
-	*to = planner_choose(p, candidates, capable, preferred, failed);
-	resort = *to == PLANNER_NOBODY || !planner_is_available(p, *to);
-	if (failed)
-		return *to != PLANNER_NOBODY && p->members[*to].outage == OUTAGE_NONE
-			       ? PLANNER_MOVES
-			       : PLANNER_STRANDED;
-	if (resort && m->active)
-		return PLANNER_KEPT;
-	if (*to == PLANNER_NOBODY && (m->draining || planner_due_at(p, m, false) <= p->config.now))
-		return PLANNER_ORPHANED;
-	/* a drain does not wait, unless only other drained members are left */
-	if (resort || !m->draining)
-		due = planner_due_at(p, m, true);
 	if (due <= p->config.now)
 		return PLANNER_MOVES;
 	p->wakeup = usec_min(p->wakeup, due);
@@ -507,41 +538,93 @@ static enum planner_verdict planner_judge(struct planner *p, uint32_t manager,
 	return PLANNER_WAITS;
 }
 
-/* A node moves to a member that is not available only because its manager is gone or has failed,
- * even if the manager is drained, too. */
-static enum planner_cause planner_cause_of(const struct planner *p, uint32_t from, uint32_t to)
+/* Judges by the state of the manager as a whole. For PLANNER_MOVES, sets `to` and `cause` of the move. */
+static enum planner_verdict planner_judge(
+	struct planner *p, struct planner_node node, struct planner_move *move)
 {
-	if (p->members[from].draining && planner_is_available(p, to))
-		return PLANNER_DRAINED;
-	return p->members[from].active ? PLANNER_OUTAGE : PLANNER_GONE;
+	const struct planner_member *m = &p->members[node.manager];
+	const bool failed = m->active && m->outage == OUTAGE_FAILED;
+	enum fitness fit;
+
+	if (!planner_member_loses_nodes(m))
+		return planner_judge_staying(p, node.manager, node.candidates);
+	if (!node.candidates)
+		return PLANNER_FIXED;
+	node.needs_program = failed;
+	move->to = planner_choose(p, &node);
+	fit = fitness(p, &node, move->to);
+	if (m->draining && fit >= FIT_AVAILABLE) {
+		move->cause = PLANNER_DRAINED;
+		return PLANNER_MOVES;
+	}
+	if (failed) {
+		move->cause = PLANNER_OUTAGE;
+		return fit >= FIT_WORKS ? PLANNER_MOVES : PLANNER_STRANDED;
+	}
+	if (m->active)
+		return PLANNER_KEPT;
+	if (fit == FIT_NONE && (m->draining || planner_due_at(p, m, false) <= p->config.now))
+		return PLANNER_ORPHANED;
+	move->cause = PLANNER_GONE;
+	return planner_move_at(p, planner_due_at(p, m, true));
+}
+
+/* The same for a node that would stay with an active manager, which is overdue. */
+static enum planner_verdict planner_judge_cut_off(
+	struct planner *p, struct planner_node node, struct planner_move *move)
+{
+	if (!node.candidates)
+		return PLANNER_UNREACHED;
+	node.needs_program = node.needs_reach = true;
+	if (fitness(p, &node, node.preferred) < FIT_BEST)
+		node.preferred = PLANNER_NOBODY;
+	move->to = planner_choose(p, &node);
+	move->cause = PLANNER_CUT_OFF;
+	if (fitness(p, &node, move->to) < FIT_WORKS)
+		return PLANNER_UNREACHED;
+	return planner_move_at(p, planner_held_until(p, &p->members[move->to]));
 }
 
 /* Remembers a node for planner_balance(), unless it is with its preferred manager. */
-static void planner_keep(struct planner *p, uint32_t node, uint32_t manager,
-	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred)
+static void planner_keep(struct planner *p, struct planner_node node)
 {
-	if (capable) {
-		const uint32_t best = planner_best(p, candidates, capable, PLANNER_NOBODY, false);
+	const struct bitset *capable = node.limits.capable;
 
-		if (best == PLANNER_NOBODY || !planner_is_available(p, best))
-			capable = NULL;
-	}
-	if (preferred == PLANNER_NOBODY || !is_capable(capable, preferred)) {
+	if (capable && fitness(p, &node, planner_best(p, &node, capable)) < FIT_AVAILABLE)
+		node.limits.capable = NULL;
+	if (node.preferred == PLANNER_NOBODY || !is_capable(node.limits.capable, node.preferred)) {
 		p->staying = xgrow(p->staying, p->n_staying, sizeof(*p->staying));
-		p->staying[p->n_staying++] =
-			(struct planner_node){node, manager, candidates, capable};
-	} else if (preferred != manager && !p->members[preferred].failing) {
+		p->staying[p->n_staying++] = node;
+	} else if (node.preferred != node.manager &&
+		   fitness(p, &node, node.preferred) >= FIT_WELCOME) {
 		p->displaced = xgrow(p->displaced, p->n_displaced, sizeof(*p->displaced));
 		p->displaced[p->n_displaced++] =
-			(struct planner_displaced){node, manager, preferred};
+			(struct planner_displaced){node.node, node.manager, node.preferred};
 	}
 }
 
-enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t manager,
-	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred)
+/* Completes a move that has its `to` and `cause`, and counts it. */
+static void planner_give(
+	struct planner *p, const struct planner_node *node, struct planner_move move)
 {
+	move.node = node->node;
+	move.from = node->manager;
+	move.preferred = move.to == node->preferred;
+	move.incapable = !is_capable(node->limits.capable, move.to);
+	move.cut_off = fitness(p, node, move.to) == FIT_CUT_OFF;
+	move.to_nodes = p->load[move.to]++;
+	if (move.from != PLANNER_NOBODY && p->load[move.from] > 0)
+		move.from_nodes = p->load[move.from]--;
+	planner_append(p, &move);
+}
+
+enum planner_verdict planner_add(struct planner *p, uint32_t number, uint32_t manager,
+	const struct bitset *candidates, const struct planner_limits *limits, uint32_t preferred)
+{
+	struct planner_node node = planner_node_of(p, candidates, limits, preferred);
+	const struct planner_reach *reach = node.limits.reach;
+	struct planner_move move = {};
 	enum planner_verdict verdict;
-	uint32_t to = PLANNER_NOBODY;
 
 	assert(!p->balance);
 	if (manager == PLANNER_NOBODY) {
@@ -549,50 +632,40 @@ enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t mana
 		return PLANNER_UNMANAGED;
 	}
 	assert(manager < p->n);
-	if (!planner_is_eligible(p, candidates, preferred))
-		preferred = PLANNER_NOBODY;
-	verdict = planner_judge(p, manager, candidates, capable, preferred, &to);
+	node.node = number;
+	node.manager = manager;
+	verdict = planner_judge(p, node, &move);
+	if (verdict != PLANNER_MOVES && p->members[manager].active && reach &&
+		bitset_has(&reach->overdue, manager)) {
+		const enum planner_verdict cut_off = planner_judge_cut_off(p, node, &move);
+
+		/* A drain or an outage that can't move the node keeps its own verdict. */
+		if (cut_off != PLANNER_UNREACHED ||
+			!planner_member_loses_nodes(&p->members[manager]))
+			verdict = cut_off;
+	}
 	p->counts[manager][verdict]++;
-	if (candidates && planner_is_available(p, manager))
-		planner_keep(p, node, manager, candidates, capable, preferred);
-	if (verdict != PLANNER_MOVES)
-		return verdict;
-	planner_append(p, &(struct planner_move){
-				  .node = node,
-				  .from = manager,
-				  .to = to,
-				  .cause = planner_cause_of(p, manager, to),
-				  .preferred = to == preferred,
-				  .incapable = !is_capable(capable, to),
-				  .from_nodes = p->load[manager],
-				  .to_nodes = p->load[to],
-			  });
-	p->load[manager] -= p->load[manager] > 0;
-	p->load[to]++;
+	if (verdict == PLANNER_MOVES)
+		planner_give(p, &node, move);
+	else if (candidates && fitness(p, &node, manager) >= FIT_AVAILABLE)
+		planner_keep(p, node);
 	return verdict;
 }
 
-enum planner_verdict planner_assign(struct planner *p, uint32_t node,
-	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred)
+enum planner_verdict planner_assign(struct planner *p, uint32_t number,
+	const struct bitset *candidates, const struct planner_limits *limits, uint32_t preferred)
 {
-	uint32_t to = PLANNER_NOBODY;
+	struct planner_node node = planner_node_of(p, candidates, limits, preferred);
+	struct planner_move move = {.to = PLANNER_NOBODY, .cause = PLANNER_BALANCED};
 	enum planner_verdict verdict = candidates ? PLANNER_ORPHANED : PLANNER_UNMANAGED;
 
-	if (!planner_is_eligible(p, candidates, preferred))
-		preferred = PLANNER_NOBODY;
+	node.node = number;
+	node.manager = PLANNER_NOBODY;
 	if (candidates)
-		to = planner_choose(p, candidates, capable, preferred, false);
-	if (to != PLANNER_NOBODY) {
+		move.to = planner_choose(p, &node);
+	if (move.to != PLANNER_NOBODY) {
 		verdict = PLANNER_MOVES;
-		planner_append(p, &(struct planner_move){
-					  .node = node,
-					  .from = PLANNER_NOBODY,
-					  .to = to,
-					  .cause = PLANNER_BALANCED,
-					  .preferred = to == preferred,
-					  .incapable = !is_capable(capable, to),
-					  .to_nodes = p->load[to]++,
-				  });
+		planner_give(p, &node, move);
 	}
 	p->counts[p->n][verdict]++;
 	return verdict;
@@ -600,26 +673,21 @@ enum planner_verdict planner_assign(struct planner *p, uint32_t node,
 
 /* ---- reading ---- */
 
-static bool planner_can_manage(const struct planner_member *m)
-{
-	return m->active && !m->shut_down && m->outage == OUTAGE_NONE;
-}
-
-unsigned planner_holders(
-	const struct planner *p, uint32_t manager, const struct bitset *candidates, unsigned max)
+unsigned planner_holders(const struct planner *p, uint32_t manager, const struct bitset *candidates,
+	const struct planner_limits *limits, unsigned max)
 {
 	const struct planner_member *own = planner_member(p, manager);
-	const bool needs_program = own->active && own->outage != OUTAGE_NONE;
-	unsigned n = planner_can_manage(own);
+	struct planner_node node = planner_node_of(p, candidates, limits, PLANNER_NOBODY);
+	unsigned n = fitness(p, &node, manager) >= FIT_WORKS;
 	uint32_t m;
 
 	if (!candidates)
 		return n;
+	node.needs_program = own->active && own->outage != OUTAGE_NONE;
 	bitset_foreach (m, candidates) {
-		if (n >= max || m >= p->n)
+		if (n >= max)
 			break;
-		n += m != manager && planner_can_manage(&p->members[m]) &&
-		     !(needs_program && p->members[m].no_program);
+		n += m != manager && fitness(p, &node, m) >= FIT_WORKS;
 	}
 	return n;
 }

@@ -23,6 +23,10 @@
  *    gone and one that is drained: it gets only nodes that would be orphaned otherwise. Once the
  *    program has failed, the member's nodes go at once to any active candidate whose program works.
  *    A member without a program gets none of these.
+ *  - A member that is cut off from a node's BMC, or has yet to probe it, does not work for that node: it gets the
+ *    node only if that would be orphaned otherwise. Once it is overdue, the node goes to a working candidate that is
+ *    known to reach the BMC, but not during that candidate's hold-down. So two members that lose the BMCs in turn
+ *    can't pass a node back within that time.
  *  - Some members may be unable to drive a node, which the caller says by the set of the `capable` ones. While a
  *    capable candidate is available, the node goes to no other, not even to its preferred manager or by
  *    planner_balance(). Otherwise the rules above apply, and among members of one class a capable one comes first.
@@ -83,6 +87,24 @@ struct planner_member {
 	size_t nodes;	      /* how many it manages */
 };
 
+/* What is known about the members and one network of BMCs. A member that is in no set counts as working. */
+struct planner_reach {
+	struct bitset reaching; /* it answers them */
+	struct bitset unprobed; /* it answers others, and these have just started */
+	struct bitset cut_off;	/* it answers others, but not these */
+	struct bitset
+		overdue; /* those that have been cut off for so long that they lose the nodes */
+};
+
+void planner_reach_done(struct planner_reach *reach);
+
+/* What makes some members unfit for a node. It is copied; what it points to must live as long as the candidates. */
+struct planner_limits {
+	const struct bitset
+		*capable; /* members that can drive the node, candidates or not; NULL: all */
+	const struct planner_reach *reach; /* of its BMC; NULL: nothing is known */
+};
+
 /* A leader must not use a shorter `delay`. A lease can end although its owner lives: somebody
  * revokes it by hand, or a leader of etcd that was stopped for longer goes on (etcd's issue 15247).
  * The owner is active again within some tens of milliseconds, unless etcd is slow. */
@@ -103,19 +125,26 @@ enum planner_verdict {
 	PLANNER_NO_OTHER,      /* no other candidate is active, not even a drained one */
 	PLANNER_NO_CANDIDATES, /* it has no candidates */
 	PLANNER_MOVES,
-	PLANNER_WAITS,	  /* for the delay or the manager's hold-down: see planner_wakeup() */
+	PLANNER_WAITS,	  /* for the delay or a hold-down: see planner_wakeup() */
 	PLANNER_ORPHANED, /* the manager is gone, the delay has passed, and no candidate is active */
 	PLANNER_FIXED, /* the manager is gone, drained or failed, and the node has no candidates */
 	PLANNER_KEPT,  /* the manager is active and drained, and no other candidate is available */
 	PLANNER_STRANDED, /* the manager's program has failed, and that of no other candidate works */
+	PLANNER_UNREACHED, /* the manager is overdue, and no working candidate reaches the BMC */
 	PLANNER_UNMANAGED, /* the node has no manager */
 };
 #define PLANNER_VERDICTS (PLANNER_UNMANAGED + 1)
 /* "stays", "moves", … */
 const char *planner_verdict_name(enum planner_verdict verdict);
 
-enum planner_cause { PLANNER_GONE, PLANNER_DRAINED, PLANNER_OUTAGE, PLANNER_BALANCED };
-/* "failover", "drain", "outage" or "rebalance". */
+enum planner_cause {
+	PLANNER_GONE,
+	PLANNER_DRAINED,
+	PLANNER_OUTAGE,
+	PLANNER_CUT_OFF,
+	PLANNER_BALANCED
+};
+/* "failover", "drain", "outage", "unreachable BMCs" or "rebalance". */
 const char *planner_cause_name(enum planner_cause cause);
 
 struct planner_move {
@@ -124,11 +153,12 @@ struct planner_move {
 	enum planner_cause cause;
 	bool preferred; /* `to` was chosen as the node's preferred manager */
 	bool incapable; /* `to` is not among the node's capable members */
+	bool cut_off;	/* `to` does not reach the node's BMC */
 	/* How many nodes both members had just before this move. */
 	size_t from_nodes, to_nodes;
 };
 
-/* Its nodes go to other candidates, if there are any that suit them better. */
+/* All its nodes go to other candidates, if there are any that suit them better. */
 bool planner_member_loses_nodes(const struct planner_member *m);
 
 struct planner *planner_new(const struct planner_config *config);
@@ -139,18 +169,19 @@ DEFINE_CLEANUP(struct planner *, planner_free)
  * ignored. It must live until the last call of planner_balance(). NULL: the node has no candidates.
  * An empty set is something else: a node whose candidates have all been deleted is orphaned, and
  * waits until one of them joins again. The time it takes grows with the number of candidates.
- * capable has the members that can drive the node, candidates or not, and must live as long. NULL: all can. */
-enum planner_verdict planner_add(struct planner *p, uint32_t node, uint32_t manager,
-	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred);
+ * limits may be NULL, here and below. */
+enum planner_verdict planner_add(struct planner *p, uint32_t number, uint32_t manager,
+	const struct bitset *candidates, const struct planner_limits *limits, uint32_t preferred);
 
 /* In place of planner_add(): chooses a manager for a node that has none, as a failover would. The move is from
  * PLANNER_NOBODY, and has the cause PLANNER_BALANCED. PLANNER_MOVES; PLANNER_ORPHANED: no candidate is active;
  * PLANNER_UNMANAGED: candidates is NULL. */
-enum planner_verdict planner_assign(struct planner *p, uint32_t node,
-	const struct bitset *candidates, const struct bitset *capable, uint32_t preferred);
+enum planner_verdict planner_assign(struct planner *p, uint32_t number,
+	const struct bitset *candidates, const struct planner_limits *limits, uint32_t preferred);
 
 /* Whether a preference for this member takes effect: it is available, and among the candidates. */
-bool planner_is_eligible(const struct planner *p, const struct bitset *candidates, uint32_t member);
+bool planner_is_eligible(const struct planner *p, const struct bitset *candidates,
+	const struct planner_limits *limits, uint32_t member);
 
 /* Rebalances the nodes that were added and whose manager is available. Those with an eligible
  * preferred manager go there, or stay there. Then the others are evened out: one node moves from the
@@ -164,8 +195,8 @@ bool planner_is_eligible(const struct planner *p, const struct bitset *candidate
 bool planner_balance(struct planner *p, size_t max);
 
 /* How many members can manage a node: its manager and its candidates, which may be NULL. Counts up to max. */
-unsigned planner_holders(
-	const struct planner *p, uint32_t manager, const struct bitset *candidates, unsigned max);
+unsigned planner_holders(const struct planner *p, uint32_t manager, const struct bitset *candidates,
+	const struct planner_limits *limits, unsigned max);
 
 /* The moves in the order of the decisions; valid as long as the planner. Returns how many there
  * are. */

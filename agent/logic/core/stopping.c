@@ -349,6 +349,21 @@ static void check_nodes(struct decision *d)
 			NODES(s->stranded.n), s->stranded.names);
 }
 
+static void check_bmcs(struct decision *d, const struct stopping_member *m)
+{
+	if (m->cut_off.n)
+		say(d, "unreachable",
+			"%zu %s would be left with %s, which can't reach %s: %s (see collective "
+			"status)",
+			NODES(m->cut_off.n), m->name, m->cut_off.n == 1 ? "its BMC" : "their BMCs",
+			m->cut_off.names);
+	if (m->unprobed.n)
+		say(d, "unprobed",
+			"%zu %s would go to %s, which has not probed %s yet: %s (try again)",
+			NODES(m->unprobed.n), m->name,
+			m->unprobed.n == 1 ? "its BMC" : "their BMCs", m->unprobed.names);
+}
+
 static void check_moves(struct decision *d)
 {
 	const struct stopping *s = d->s;
@@ -482,6 +497,8 @@ bool stopping_decide(const struct stopping *s, stopping_report_fn *report, void 
 	check_quorum(&d);
 	if (!s->force)
 		check_nodes(&d);
+	for (size_t i = 0; i < s->n_members && !s->force; i++)
+		check_bmcs(&d, &s->members[i]);
 	check_moves(&d);
 	check_servers(&d);
 	check_service(&d);

@@ -1,6 +1,6 @@
 /*
  * Decides whether some members may be stopped together: quorum has to hold, and every node that has a manager has to have
- * one afterwards. A node that they can deploy needs another server for that. They must have no running jobs or installers, and
+ * one afterwards that reaches its BMC. A node that they can deploy needs another server for that. They must have no running jobs or installers, and
  * be able to start again. What is not known counts as no.
  *
  * A voter counts only if its etcd is in sync and the agent on its server is ready: a server that is shutting down stops the
@@ -58,6 +58,11 @@ struct stopping_etcd {
 	} at[STOPPING_ETCD_MAX];
 };
 
+struct stopping_nodes {
+	size_t n;
+	const char *names;
+};
+
 struct stopping_member {
 	const char *name;
 	bool stops, active, eligible, draining, holds_stop;
@@ -68,11 +73,8 @@ struct stopping_member {
 	const char *no_service; /* a sentence on why it serves no unserved node; may be NULL */
 	size_t gives, gets;	/* nodes that would move because their manager is gone */
 	usec_t held;		/* how long a hold-down would keep its nodes from moving */
-};
-
-struct stopping_nodes {
-	size_t n;
-	const char *names;
+	/* Nodes that the stop would leave with it, although it is cut off from their BMCs, or has yet to probe them. */
+	struct stopping_nodes cut_off, unprobed;
 };
 
 struct stopping {

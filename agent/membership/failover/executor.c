@@ -34,6 +34,8 @@
 #include "failover/history_upkeep.h"
 #include "failover/node_scan.h"
 #include "failover/outlook.h"
+#include "failover/bmc_reach.h"
+#include "failover/reach_loss.h"
 #include "failover/summary.h"
 #include "identity/identity.h"
 #include "identity/keyring.h"
@@ -49,11 +51,20 @@
 #include "plan/plan.h"
 #include "record/history.h"
 #include "record/orders.h"
+#include "store/store.h"
 #include "write/writer_slot.h"
 
 #define EXECUTOR_CAUSES (PLANNER_BALANCED + 1)
 /* An entry of history ends when its noderanges have this many bytes, so that no transaction rewrites much. */
 #define ENTRY_NAMES_BYTES 4096
+
+static const enum history_kind kinds[EXECUTOR_CAUSES] = {
+	[PLANNER_GONE] = HISTORY_FAILOVER,
+	[PLANNER_DRAINED] = HISTORY_DRAIN,
+	[PLANNER_OUTAGE] = HISTORY_FAILOVER,
+	[PLANNER_CUT_OFF] = HISTORY_FAILOVER,
+	[PLANNER_BALANCED] = HISTORY_REBALANCE,
+};
 
 /* How many nodes moved, by old and new manager. */
 struct executor_tally {
@@ -332,8 +343,8 @@ static void executor_log_invalid(struct failover_executor *ex)
  *
  * It compares: that this member leads; that moves are not paused; for each node, everything that
  * its manager and its candidates depend on (plan/move.h), as the copy has it in this turn of the
- * loop; whether the new manager is drained; and the drain, the outage or the order to rebalance that
- * the move is made for. So once an order is given or withdrawn, no move can contradict it. Moves that the
+ * loop; whether the new manager is drained; and the drain, the outage, the record of
+ * unreachable BMCs or the order to rebalance that the move is made for. So once an order is given or withdrawn, no move can contradict it. Moves that the
  * copy no longer calls for are left out.
  *
  * It puts the manager of each node, and the entry of history that names these nodes.
@@ -393,6 +404,18 @@ static void compares_add_order(
 	CLEANUP(freep) char *key = xasprintf("%s%s", folder, member);
 	const struct plan_compare compare = {
 		.kind = PLAN_MOD, .key = key, .revision = order ? order->mod_revision : 0};
+
+	compares_add(&compare, g);
+}
+
+/* The same for the member's record of unreachable BMCs. Each change of it ends the plan, so it is the one that was scanned. */
+static void compares_add_reach(
+	struct compares *g, const struct replica *replica, const char *member)
+{
+	CLEANUP(freep) char *key = xasprintf(KEY_REACH "%s", member);
+	const struct store_kv *kv = replica_get(replica, key);
+	const struct plan_compare compare = {
+		.kind = PLAN_MOD, .key = key, .revision = kv ? kv->mod_revision : 0};
 
 	compares_add(&compare, g);
 }
@@ -524,6 +547,8 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 		compares_add_order(g, KEY_DRAINS, from, orders_drain(orders, from));
 	if (move->cause == PLANNER_OUTAGE)
 		compares_add_order(g, KEY_OUTAGES, from, orders_outage(orders, from));
+	if (move->cause == PLANNER_CUT_OFF)
+		compares_add_reach(g, member_replica(ex->env->member), from);
 	if (!ex->plan.exact)
 		compares_merge_own(g, name);
 	key = xasprintf("%s" KEY_NODES "%s/" DB_MANAGER, g->prefix, name);
@@ -545,6 +570,25 @@ static enum add_result executor_txn_add_move(struct failover_executor *ex,
 	return ADDED;
 }
 
+static char *executor_why_cut_off(
+	const struct failover_executor *ex, const struct executor_tally *tally)
+{
+	CLEANUP(buf_done) struct buf b = BUF_INIT(HISTORY_REASON_MAX);
+	int rc = 0;
+
+	for (size_t i = 0; i < tally->n && rc == 0; i++) {
+		const char *from = tally->at[i].from;
+		CLEANUP(freep) char *loss = NULL;
+
+		if (!executor_tally_repeats(tally, i))
+			loss = reach_loss_describe(
+				from, node_scan_reach(ex->last, node_scan_member(ex->last, from)));
+		if (loss)
+			rc = buf_printf(&b, "%s%s", b.len ? "; " : "", loss);
+	}
+	return xstrdup(rc < 0 ? "several members can't reach the BMCs" : buf_cstr(&b));
+}
+
 static char *executor_reason_of(const struct failover_executor *ex,
 	const struct executor_tally *tally, enum planner_cause cause)
 {
@@ -553,6 +597,8 @@ static char *executor_reason_of(const struct failover_executor *ex,
 	size_t n = 0;
 	int rc = 0;
 
+	if (cause == PLANNER_CUT_OFF)
+		return executor_why_cut_off(ex, tally);
 	if (cause == PLANNER_BALANCED)
 		return xasprintf("ordered by %s on %s", order ? order->actor : "somebody",
 			order ? order->by : "a member");
@@ -586,7 +632,7 @@ static const char *executor_actor_of(const struct failover_executor *ex,
 	const struct order *order = orders_rebalance(ex->env->orders);
 	const char *actor = NULL;
 
-	for (size_t i = 0; cause != PLANNER_GONE && cause != PLANNER_OUTAGE && i < tally->n; i++) {
+	for (size_t i = 0; kinds[cause] != HISTORY_FAILOVER && i < tally->n; i++) {
 		const char *one;
 
 		if (cause == PLANNER_DRAINED)
@@ -624,12 +670,6 @@ static void executor_entry_add_names(
 static void executor_txn_put_entry(const struct failover_executor *ex, struct executor_slot *slot,
 	struct etcd_txn *txn, enum planner_cause cause, int64_t fence)
 {
-	static const enum history_kind kinds[EXECUTOR_CAUSES] = {
-		[PLANNER_GONE] = HISTORY_FAILOVER,
-		[PLANNER_DRAINED] = HISTORY_DRAIN,
-		[PLANNER_OUTAGE] = HISTORY_FAILOVER,
-		[PLANNER_BALANCED] = HISTORY_REBALANCE,
-	};
 	struct executor_entry *sent = &slot->sent[cause];
 	CLEANUP(freep)
 	char *reason = cause == PLANNER_GONE ? executor_why_gone(ex->env, sent)
@@ -873,7 +913,7 @@ static void executor_plan_log(struct failover_executor *ex)
 
 			if (executor_tally_repeats(tally, i))
 				continue;
-			if (c == PLANNER_GONE || c == PLANNER_OUTAGE)
+			if (kinds[c] == HISTORY_FAILOVER)
 				executor_note_failover(&ex->plan, tally->at[i].from);
 			text = executor_moves_text(tally, tally->at[i].from);
 			log_info("failover", "%s%s%s, in %.1f s",
@@ -1044,9 +1084,11 @@ static uint64_t executor_facts(struct failover_executor *ex)
 	const struct db *db = executor_db(ex);
 	const int64_t settings[] = {roster_over_limit(roster), env->rt->conf->failover.delay,
 		env->rt->conf->failover.hold_down, env->rt->conf->failover.start_delay};
+	const uint64_t reach = bmc_reach_checksum(member_replica(env->member));
 	struct hash_key sum = {1, executor_members_hash(ex)};
 
 	executor_mix(&sum, settings, sizeof(settings));
+	executor_mix(&sum, &reach, sizeof(reach));
 	executor_mix(&sum, &db, sizeof(db));
 	executor_mix(&sum, order ? order->id : "", order ? strlen(order->id) : 0);
 	list_foreach (order, orders_drains(env->orders), link) {

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "failover/env.h"
+#include "failover/bmc_reach.h"
 #include "failover/versions.h"
 #include "base/bitset.h"
 #include "base/log.h"
@@ -42,6 +43,9 @@ struct scan_node {
 	uint32_t number, manager; /* number: in the database */
 	enum planner_verdict verdict;
 	char *name; /* NULL: it was deleted before its turn */
+	/* For node_scan_lacking(): what is known about its BMC, or NULL, and the member that it ends up with. */
+	const struct planner_reach *reach;
+	uint32_t left_with;
 };
 
 struct node_scan {
@@ -63,6 +67,9 @@ struct node_scan {
 	uint32_t n, n_real;
 	bool over_limit;	      /* the roster does not have all members */
 	struct bitset runs_3, runs_4; /* members by their version of confluent */
+	struct bmc_reach *reach;
+	struct planner_reach **reaches; /* of the nodes; neighbours share one */
+	size_t n_reaches;
 	struct planner *planner;
 	struct candidates *candidates;
 	int64_t candidates_revision; /* of the database when they were made */
@@ -86,6 +93,12 @@ static void node_scan_clear(struct node_scan *s)
 	free(TAKE(s->names));
 	s->n = s->n_real = 0;
 	planner_free(TAKE(s->planner));
+	bmc_reach_free(TAKE(s->reach));
+	for (; s->n_reaches; s->n_reaches--) {
+		planner_reach_done(s->reaches[s->n_reaches - 1]);
+		free(s->reaches[s->n_reaches - 1]);
+	}
+	free(TAKE(s->reaches));
 	candidates_free(TAKE(s->candidates));
 	for (size_t i = 0; i < s->n_nodes; i++)
 		free(s->nodes[i].name);
@@ -255,6 +268,14 @@ static bool node_scan_selects(const struct node_scan *s, uint32_t node)
 	return !s->noderange || bitset_has(&s->selected, node);
 }
 
+static enum reach_state node_scan_reach_of(
+	const struct node_scan *s, uint32_t member, uint32_t node)
+{
+	const enum reach_state state = bmc_reach_of(s->reach, member, node);
+
+	return state == REACH_LOST && s->options.at_once ? REACH_DUE : state;
+}
+
 /* The nodes that the planner is to get, and the index of its manager for each number of a node. */
 struct listing {
 	struct node_scan *scan;
@@ -268,7 +289,9 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 {
 	struct listing *listing = arg;
 	struct node_scan *s = listing->scan;
+	const bool asked = s->options.every_node || s->options.assign;
 	uint32_t index = PLANNER_NOBODY, it;
+	const struct reach_record *record = NULL;
 	bool loses = false;
 
 	if (*manager) {
@@ -279,11 +302,13 @@ static bool node_scan_on_manager(const char *manager, const struct bitset *nodes
 		}
 		s->members[index].nodes = bitset_count(nodes);
 		loses = planner_member_loses_nodes(&s->members[index]);
+		record = bmc_reach_record_of(s->reach, index);
 	}
-	if (s->options.assign ? *manager : !loses && !s->options.every_node)
+	if (s->options.assign ? *manager : !loses && !asked && !(record && record->n))
 		return true;
 	bitset_foreach (it, nodes) {
-		if (loses || node_scan_selects(s, it))
+		if (loses || (asked && node_scan_selects(s, it)) ||
+			node_scan_reach_of(s, index, it) == REACH_DUE)
 			bitset_add(&listing->wanted, it);
 		listing->managers[it] = index;
 	}
@@ -320,6 +345,7 @@ static int node_scan_begin(struct node_scan *s, const struct db *db, struct err 
 	s->over_limit = roster_over_limit(member_roster(s->env->member));
 	node_scan_add_members(s);
 	node_scan_read_versions(s);
+	s->reach = bmc_reach_new(member_replica(s->env->member), s->names, s->n_real);
 	rc = s->options.drain ? node_scan_check_member(s, s->options.drain, err) : 0;
 	for (size_t i = 0; i < s->options.n_without && rc == 0; i++)
 		rc = node_scan_check_member(s, s->options.without[i], err);
@@ -389,15 +415,15 @@ static uint32_t node_scan_preferred(struct node_scan *s, const struct scan_node 
 	return PLANNER_NOBODY;
 }
 
-static void node_scan_note_named(
-	struct node_scan *s, const struct scan_node *node, uint32_t preferred)
+static void node_scan_note_named(struct node_scan *s, const struct scan_node *node,
+	const struct planner_limits *limits, uint32_t preferred)
 {
 	const struct bitset *candidates = node_scan_candidates_now(s, node->number, NULL);
 	bool managed = node->manager != PLANNER_NOBODY;
 
 	if (!candidates || bitset_empty(candidates))
 		return;
-	if (planner_is_eligible(s->planner, candidates, preferred))
+	if (planner_is_eligible(s->planner, candidates, limits, preferred))
 		bitset_unite(&s->named.by_preferring, candidates);
 	else
 		bitset_unite(managed ? &s->named.by_managed : &s->named.by_unmanaged, candidates);
@@ -431,27 +457,32 @@ static bool node_scan_on_attribute(const char *name, const struct db_value *valu
 	return false;
 }
 
+static bool node_scan_has_bmc(const struct node_scan *s, const struct scan_node *node)
+{
+	struct db_value bmc;
+
+	return db_node_value(s->db, node->number, "hardwaremanagement.manager", &bmc) && bmc.len;
+}
+
 static void node_scan_note_gaps(struct node_scan *s, const struct scan_node *node)
 {
 	const char *why = NULL;
 	bool candidates = node_scan_candidates_now(s, node->number, &why) || why;
 	const char *unknown = candidates_last_unknown(s->candidates);
-	struct db_value bmc;
 
 	if (unknown && s->gaps.unknown++ == 0)
 		s->gaps.first_unknown = xasprintf("%.200s, in %s", unknown, node->name);
 	if (node->manager != PLANNER_NOBODY)
 		return;
-	db_node_value(s->db, node->number, "hardwaremanagement.manager", &bmc);
-	if ((candidates || bmc.len) && s->gaps.unmanaged++ == 0)
+	if ((candidates || node_scan_has_bmc(s, node)) && s->gaps.unmanaged++ == 0)
 		s->gaps.first_unmanaged = xstrdup(node->name);
 }
 
-static void node_scan_note_holders(
-	struct node_scan *s, const struct scan_node *node, const struct bitset *candidates)
+static void node_scan_note_holders(struct node_scan *s, const struct scan_node *node,
+	const struct bitset *candidates, const struct planner_limits *limits)
 {
 	unsigned max = s->gaps.weakest ? s->gaps.holders : UINT_MAX;
-	unsigned n = planner_holders(s->planner, node->manager, candidates, max);
+	unsigned n = planner_holders(s->planner, node->manager, candidates, limits, max);
 
 	if (n >= max)
 		return;
@@ -497,12 +528,72 @@ static const struct bitset *node_scan_capable(struct node_scan *s, const struct 
 	return capable;
 }
 
+static void reach_add(struct planner_reach *reach, uint32_t member, enum reach_state state)
+{
+	if (state == REACH_OK)
+		bitset_add(&reach->reaching, member);
+	if (state == REACH_PROBING)
+		bitset_add(&reach->unprobed, member);
+	if (state >= REACH_LOST)
+		bitset_add(&reach->cut_off, member);
+	if (state == REACH_DUE)
+		bitset_add(&reach->overdue, member);
+}
+
+static bool reach_equal(const struct planner_reach *a, const struct planner_reach *b)
+{
+	return bitset_equal(&a->reaching, &b->reaching) &&
+	       bitset_equal(&a->unprobed, &b->unprobed) && bitset_equal(&a->cut_off, &b->cut_off) &&
+	       bitset_equal(&a->overdue, &b->overdue);
+}
+
+/* Returns how the node's manager and candidates reach its BMC. NULL: that makes no difference. */
+static const struct planner_reach *node_scan_node_reach(
+	struct node_scan *s, const struct scan_node *node, const struct bitset *candidates)
+{
+	struct planner_reach *last = s->n_reaches ? s->reaches[s->n_reaches - 1] : NULL;
+	struct planner_reach reach = {};
+	uint32_t m;
+
+	if (bmc_reach_is_plain(s->reach) || !node_scan_has_bmc(s, node))
+		return NULL;
+	reach_add(&reach, node->manager, node_scan_reach_of(s, node->manager, node->number));
+	for (m = 0; candidates && bitset_next(candidates, m, &m); m++)
+		reach_add(&reach, m, node_scan_reach_of(s, m, node->number));
+	if (last && reach_equal(last, &reach)) {
+		planner_reach_done(&reach);
+		return last;
+	}
+	s->reaches = xgrow(s->reaches, s->n_reaches, sizeof(*s->reaches));
+	s->reaches[s->n_reaches] = xmemdup(&reach, sizeof(reach));
+	return s->reaches[s->n_reaches++];
+}
+
+/* A node that stays where it is counts only if it loses a way out. */
+static uint32_t node_scan_left_with(const struct node_scan *s, const struct scan_node *node)
+{
+	const struct planner_move *moves;
+	const size_t n_moves = planner_moves(s->planner, &moves);
+	uint32_t m;
+
+	if (node->verdict == PLANNER_MOVES)
+		return moves[n_moves - 1].to;
+	if (node->verdict != PLANNER_UNREACHED)
+		return PLANNER_NOBODY;
+	bitset_foreach (m, &node->reach->reaching) {
+		if (is_taken_for_gone(s, s->names[m]))
+			return node->manager;
+	}
+	return PLANNER_NOBODY;
+}
+
 static void node_scan_add_node(struct node_scan *s, uint32_t index)
 {
 	struct scan_node *node = &s->nodes[index];
 	bool fixed =
 		node->manager == PLANNER_NOBODY || (s->over_limit && node->manager >= s->n_real);
-	const struct bitset *candidates, *capable;
+	const struct bitset *candidates;
+	struct planner_limits limits;
 	uint32_t preferred;
 
 	/* it was deleted meanwhile */
@@ -515,17 +606,20 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 			s->db, node->number, node_scan_on_attribute, &(struct evaluated){s, node});
 	}
 	preferred = node_scan_preferred(s, node);
-	if (s->options.named && node_scan_selects(s, node->number))
-		node_scan_note_named(s, node, preferred);
 	candidates = fixed && !s->options.assign ? NULL : node_scan_candidates(s, node);
+	node->reach = node_scan_node_reach(s, node, candidates);
+	limits = (struct planner_limits){
+		.capable = node_scan_capable(s, node), .reach = node->reach};
+	if (s->options.named && node_scan_selects(s, node->number))
+		node_scan_note_named(s, node, &limits, preferred);
 	if (s->options.gaps && !fixed)
-		node_scan_note_holders(s, node, candidates);
-	capable = node_scan_capable(s, node);
+		node_scan_note_holders(s, node, candidates, &limits);
 	if (s->options.assign)
-		node->verdict = planner_assign(s->planner, index, candidates, capable, preferred);
+		node->verdict = planner_assign(s->planner, index, candidates, &limits, preferred);
 	else
 		node->verdict = planner_add(
-			s->planner, index, node->manager, candidates, capable, preferred);
+			s->planner, index, node->manager, candidates, &limits, preferred);
+	node->left_with = node_scan_left_with(s, node);
 }
 
 /* ---- slices ---- */
@@ -664,6 +758,31 @@ size_t node_scan_nodes(const struct node_scan *s, enum planner_verdict verdict, 
 	}
 	*ret = (const char *const *)list;
 	return n;
+}
+
+size_t node_scan_lacking(
+	const struct node_scan *s, uint32_t member, bool cut_off, const char *const **ret)
+{
+	const char **list = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; s->n_reaches && i < s->n_nodes; i++) {
+		const struct scan_node *node = &s->nodes[i];
+
+		if (!node->reach || node->left_with != member ||
+			!bitset_has(
+				cut_off ? &node->reach->cut_off : &node->reach->unprobed, member))
+			continue;
+		list = xgrow(list, n, sizeof(*list));
+		list[n++] = node->name;
+	}
+	*ret = (const char *const *)list;
+	return n;
+}
+
+const struct reach_record *node_scan_reach(const struct node_scan *s, uint32_t member)
+{
+	return bmc_reach_record_of(s->reach, member);
 }
 
 const char *node_scan_node_name(const struct node_scan *s, uint32_t node)

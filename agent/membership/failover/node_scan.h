@@ -5,6 +5,8 @@
  *
  * For a node that needs confluent 3 (findings/legacy.h) and might get a later one, only members that run 3 count as capable.
  *
+ * The members' records (failover/bmc_reach.h) say who lacks the BMC of a node.
+ *
  * A new listing of the database makes the scan start again. Smaller changes do not: a move that was
  * planned on old data fails, because its transaction compares that data.
  *
@@ -27,6 +29,7 @@ struct db;
 struct failover_env;
 struct loop;
 struct node_scan;
+struct reach_record;
 
 struct node_scan_options {
 	/* Members to be treated as gone, and one as drained, whatever their state. The names must
@@ -38,7 +41,7 @@ struct node_scan_options {
 	 * balances only if no node has to move for another reason. */
 	bool urgent;
 	bool at_once;	  /* as if all delays and hold-downs had passed */
-	bool every_node;  /* scan all nodes, not only those whose manager is gone or drained */
+	bool every_node;  /* scan all nodes, not only those that their manager is to lose */
 	bool balance;	  /* plan an even distribution, too; implies every_node */
 	size_t max_moves; /* the limit for these moves; 0: none */
 	bool assign;	  /* scan only the nodes without a manager, and plan one for each */
@@ -101,6 +104,12 @@ uint32_t node_scan_real_members(const struct node_scan *scan); /* how many membe
  * order. *ret is new; the names live as long as the scan. Not for PLANNER_STAYS. */
 size_t node_scan_nodes(const struct node_scan *scan, enum planner_verdict verdict, uint32_t manager,
 	const char *const **ret);
+/* The same for the nodes that end up with a member that is cut off from their BMCs, or else has yet to probe them: because
+ * they move there, or because a candidate that reaches them is taken for gone. */
+size_t node_scan_lacking(
+	const struct node_scan *scan, uint32_t member, bool cut_off, const char *const **ret);
+/* What a member had said about its way to the BMCs; NULL: nothing. */
+const struct reach_record *node_scan_reach(const struct node_scan *scan, uint32_t member);
 /* The name of planner_move.node. */
 const char *node_scan_node_name(const struct node_scan *scan, uint32_t node);
 /* Whether a member (an index as in the planner) is a candidate of a node (its number in the

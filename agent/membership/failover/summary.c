@@ -84,11 +84,11 @@ void summary_counts(const struct summary *s, struct failover_executor_counts *re
 			ret->stranded += fixed;
 		else
 			ret->fixed += fixed;
-		ret->waiting += summary_sample(s, i, PLANNER_WAITS, &ret->one_waiting);
 		ret->kept += summary_sample(s, i, PLANNER_KEPT, &ret->one_kept);
 		if (m->active)
 			continue;
 		ret->alone += fixed;
+		ret->waiting += summary_sample(s, i, PLANNER_WAITS, &ret->one_waiting);
 		ret->moving += summary_sample(s, i, PLANNER_MOVES, &ret->one_waiting);
 	}
 }

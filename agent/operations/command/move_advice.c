@@ -14,6 +14,7 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
+#include "failover/reach_loss.h"
 #include "member/member.h"
 #include "noderange/noderange_list.h"
 #include "status/gather.h"
@@ -80,6 +81,21 @@ void move_advice_add(const struct command_env *env, const struct node_scan *scan
 			advice_add(env, m->name, gets[i], warnings);
 	}
 	advice_add_incapable(scan, warnings);
+}
+
+char *move_advice_reach(const struct node_scan *scan, const char *except)
+{
+	struct buf text = BUF_INIT(1024);
+
+	for (uint32_t i = 0; i < node_scan_real_members(scan); i++) {
+		const char *name = planner_member(node_scan_planner(scan), i)->name;
+		CLEANUP(freep) char *loss = reach_loss_describe(name, node_scan_reach(scan, i));
+
+		if (loss && !text_eq(name, except) &&
+			buf_printf(&text, "%s%s", text.len ? "; " : "", loss) < 0)
+			break;
+	}
+	return text.len ? buf_take(&text) : NULL;
 }
 
 /* ---- names of BMCs ---- */

@@ -17,6 +17,10 @@ struct node_scan;
  * go to a version of confluent that can't drive them. */
 void move_advice_add(const struct command_env *env, const struct node_scan *scan, json *warnings);
 
+/* Returns a sentence on the members other than `except` that lack some BMCs, and so don't get their nodes. The caller frees it.
+ * NULL: there is no such member. except may be NULL. */
+char *move_advice_reach(const struct node_scan *scan, const char *except);
+
 /* Has the members resolve the names of the BMCs of a manager's nodes, as name_survey_new() does. NULL: there is nothing to wait
  * for, and done is not called. */
 struct name_survey *move_advice_resolve(

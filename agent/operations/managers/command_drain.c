@@ -288,7 +288,7 @@ static size_t stuck_nodes(
 	return n;
 }
 
-/* The number of nodes that can't be moved; *ret: a new text, "no other candidate is there for b[1:3]; c1 has no
+/* The number of nodes that can't be moved; *ret, if there are any: a new text, "no other candidate is active for b[1:3]; c1 has no
  * candidates". */
 static size_t stuck_text(const struct drain *d, uint32_t place, char **ret)
 {
@@ -298,10 +298,18 @@ static size_t stuck_text(const struct drain *d, uint32_t place, char **ret)
 	size_t n_kept = stuck_nodes(d, place, ARRAY_SIZE(verdicts) - 1, &first);
 	CLEANUP(freep) char *kept = row_names_text(names, n_kept);
 	CLEANUP(freep) char *fixed = row_names_text(names + n_kept, n - n_kept);
+	CLEANUP(freep) char *lacks = n_kept ? move_advice_reach(d->scan, d->cmd->name) : NULL;
+	CLEANUP(freep) char *why = NULL;
 
-	*ret = xasprintf("%s%s%s%s%s", n_kept ? "no other candidate is active for " : "",
-		n_kept ? kept : "", n_kept && n > n_kept ? "; " : "", n > n_kept ? fixed : "",
-		n > n_kept ? " has no candidates" : "");
+	if (lacks)
+		why = xasprintf("no other candidate works for %s; %s", kept, lacks);
+	else if (n_kept)
+		why = xasprintf("no other candidate is active for %s", kept);
+	if (n > n_kept)
+		*ret = xasprintf(
+			"%s%s%s has no candidates", why ? why : "", why ? "; " : "", fixed);
+	else
+		*ret = TAKE(why);
 	return n;
 }
 

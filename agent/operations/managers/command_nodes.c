@@ -27,6 +27,7 @@
 #include "command/row_stream.h"
 #include "core/roster.h"
 #include "expression/attribute.h"
+#include "failover/bmc_reach.h"
 #include "member/member.h"
 #include "model/candidates.h"
 #include "model/db.h"
@@ -244,6 +245,7 @@ struct node_candidates {
 	size_t at;
 	/* Made for one revision of the copy, and again for the next. */
 	struct candidates *cache;
+	struct bmc_reach *reach;
 	const struct db *db; /* to compare only: it may have been freed */
 	int64_t revision;
 	const char *last_text; /* the cache returns the same pointer for equal texts */
@@ -256,6 +258,7 @@ static void node_candidates_done(void *work)
 
 	noderange_progress_free(w->progress);
 	candidates_free(w->cache);
+	bmc_reach_free(w->reach);
 	row_names_done(&w->nodes);
 	row_names_done(&w->members);
 	buf_done(&w->unknown);
@@ -276,7 +279,10 @@ static void candidates_update(struct node_candidates *w, const struct db *db)
 	if (w->cache && w->db == db && w->revision == db_revision(db))
 		return;
 	candidates_free(w->cache);
+	bmc_reach_free(w->reach);
 	w->cache = candidates_new(db, w->members.at, w->members.n);
+	w->reach = bmc_reach_new(
+		member_replica(w->cmd->env->parts->member), w->members.at, w->members.n);
 	w->db = db;
 	w->revision = db_revision(db);
 	w->last_text = NULL;
@@ -298,7 +304,8 @@ static void add_unknown(struct node_candidates *w, json *row, const char *text)
 		json_set_str(row, "unknown", buf_cstr(&w->unknown));
 }
 
-static void add_candidates(struct node_candidates *w, json *row, const struct bitset *set)
+static void add_candidates(
+	struct node_candidates *w, json *row, uint32_t node, const struct bitset *set)
 {
 	const struct command_env *env = w->cmd->env;
 	json *all = json_set(row, "candidates", json_new_array());
@@ -311,7 +318,8 @@ static void add_candidates(struct node_candidates *w, json *row, const struct bi
 
 		json_add_str(all, name);
 		if (m && m->is_active && !orders_drain(env->parts->orders, name) &&
-			!orders_outage(env->parts->orders, name))
+			!orders_outage(env->parts->orders, name) &&
+			bmc_reach_of(w->reach, i, node) < REACH_LOST)
 			json_add_str(available, name);
 	}
 }
@@ -341,7 +349,7 @@ static int candidates_row(json **ret, struct err *err, void *arg)
 	*ret = json_new_object();
 	json_set_str(*ret, "node", db_node_name(db, node));
 	if (set)
-		add_candidates(w, *ret, set);
+		add_candidates(w, *ret, node, set);
 	else
 		json_set_null(*ret, "candidates");
 	json_set_str(*ret, "manager", db_managed_text(db, node));

@@ -25,11 +25,12 @@
 #include "member/member.h"
 
 /* The verdicts on nodes that are not moved, in the order in which they are sent. */
-static const enum planner_verdict left[] = {
-	PLANNER_ORPHANED, PLANNER_FIXED, PLANNER_KEPT, PLANNER_STRANDED, PLANNER_WAITS};
+static const enum planner_verdict left[] = {PLANNER_ORPHANED, PLANNER_FIXED, PLANNER_KEPT,
+	PLANNER_STRANDED, PLANNER_UNREACHED, PLANNER_WAITS};
 
 struct pair {
 	uint32_t from, to;
+	bool from_cut_off, to_cut_off; /* from the node's BMC */
 };
 
 struct plan_command {
@@ -75,7 +76,8 @@ static void plan_copy_moves(struct plan_command *w)
 	w->pairs = xcalloc(n + 1, sizeof(*w->pairs));
 	w->n_pairs = n;
 	for (size_t i = 0; i < n; i++)
-		w->pairs[i] = (struct pair){moves[i].from, moves[i].to};
+		w->pairs[i] = (struct pair){moves[i].from, moves[i].to,
+			moves[i].cause == PLANNER_CUT_OFF, moves[i].cut_off};
 	if (n > 1)
 		qsort(w->pairs, n, sizeof(*w->pairs), compare_pairs);
 }
@@ -95,6 +97,7 @@ static int plan_move_row(json **ret, struct err *err UNUSED, void *arg)
 	const struct pair *pair = &w->pairs[w->at];
 	const struct planner_member *from;
 	size_t begin = w->at, moved = w->at;
+	bool cut_off = false;
 	json *to, *row;
 
 	if (w->at == w->n_pairs)
@@ -109,12 +112,21 @@ static int plan_move_row(json **ret, struct err *err UNUSED, void *arg)
 	json_set_number(*ret, "nodes", (int64_t)from->nodes);
 	to = json_new_array();
 	for (; w->at < w->n_pairs && w->pairs[w->at].from == w->pairs[begin].from; w->at = moved) {
-		while (moved < w->n_pairs && compare_pairs(&w->pairs[moved], &w->pairs[w->at]) == 0)
-			moved++;
+		int64_t out_of_reach = 0;
+
+		for (; moved < w->n_pairs && compare_pairs(&w->pairs[moved], &w->pairs[w->at]) == 0;
+			moved++) {
+			cut_off |= w->pairs[moved].from_cut_off;
+			out_of_reach += w->pairs[moved].to_cut_off;
+		}
 		row = json_add(to, json_new_object());
 		json_set_str(row, "member", planner_member(planner, w->pairs[w->at].to)->name);
 		json_set_number(row, "nodes", (int64_t)(moved - w->at));
+		if (out_of_reach)
+			json_set_number(row, "out_of_reach", out_of_reach);
 	}
+	if (cut_off)
+		json_set_bool(*ret, "cut_off", true);
 	json_set_number(*ret, "moved", (int64_t)(w->at - begin));
 	json_set(*ret, "to", to);
 	return 1;

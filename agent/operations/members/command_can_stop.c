@@ -94,6 +94,11 @@ void can_stop_free(struct can_stop *w)
 	for (size_t i = 0; i < w->n_others; i++)
 		free(w->others[i].unreached);
 	free(w->others);
+	for (size_t i = 0; i < w->facts.n_members; i++) {
+		free((char *)w->facts.members[i].cut_off.names);
+		free((char *)w->facts.members[i].unprobed.names);
+	}
+	free((void *)w->facts.members);
 	free((char *)w->facts.orphaned.names);
 	free((char *)w->facts.fixed.names);
 	free((char *)w->facts.stranded.names);
@@ -228,6 +233,16 @@ static void nodes_facts(
 	free((void *)names);
 }
 
+/* The names are new. */
+static struct stopping_nodes lacking_facts(
+	const struct node_scan *scan, uint32_t member, bool cut_off)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+	const size_t n = node_scan_lacking(scan, member, cut_off, &names);
+
+	return (struct stopping_nodes){n, n ? row_names_text(names, n) : NULL};
+}
+
 static void unserved_facts(struct can_stop *w, struct stopping_member *members)
 {
 	CLEANUP(freep) const char **names = NULL;
@@ -243,7 +258,7 @@ static void unserved_facts(struct can_stop *w, struct stopping_member *members)
 static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct can_stop *w = arg;
-	CLEANUP(freep) struct stopping_member *members = NULL;
+	struct stopping_member *members;
 	CLEANUP(gather_done) struct gather status = {0};
 	const struct planner *planner;
 	const struct planner_move *moves;
@@ -256,6 +271,8 @@ static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan,
 	w->facts.members = members = xcalloc(w->facts.n_members + 1, sizeof(*members));
 	for (uint32_t i = 0; i < w->facts.n_members; i++) {
 		members[i] = member_facts(w, planner_member(planner, i));
+		members[i].cut_off = lacking_facts(scan, i, true);
+		members[i].unprobed = lacking_facts(scan, i, false);
 		if (members[i].stops && !w->force)
 			members[i].no_restart =
 				roll_call_restart_error(w->starts, &status, members[i].name);

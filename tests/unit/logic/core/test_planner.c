@@ -4,6 +4,7 @@
 #include "core/planner.h"
 
 #include <stdarg.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/macros.h"
@@ -20,6 +21,8 @@ static struct planner *p;
 /* The candidates that set_of() has made. */
 static struct bitset sets[256];
 static size_t n_sets;
+static struct planner_reach reach;
+static const struct planner_limits reach_limits = {.reach = &reach};
 
 static void setup(void)
 {
@@ -36,6 +39,7 @@ static void setup(void)
 static void teardown(void)
 {
 	planner_free(p);
+	planner_reach_done(&reach);
 	while (n_sets)
 		bitset_done(&sets[--n_sets]);
 }
@@ -83,16 +87,16 @@ static const char *verdict(uint32_t node, uint32_t manager, const struct bitset 
 START_TEST(holders_are_the_manager_and_the_candidates_that_work)
 {
 	begin();
-	ck_assert_uint_eq(planner_holders(p, 0, NULL, 9), 1);
-	ck_assert_uint_eq(planner_holders(p, 0, set_of(0, 1, -1), 9), 1);
-	ck_assert_uint_eq(planner_holders(p, 0, set_of(2, -1), 9), 2);
-	ck_assert_uint_eq(planner_holders(p, 1, set_of(0, 1, 2, -1), 9), 2);
-	ck_assert_uint_eq(planner_holders(p, 1, set_of(0, 1, 2, -1), 1), 1);
+	ck_assert_uint_eq(planner_holders(p, 0, NULL, NULL, 9), 1);
+	ck_assert_uint_eq(planner_holders(p, 0, set_of(0, 1, -1), NULL, 9), 1);
+	ck_assert_uint_eq(planner_holders(p, 0, set_of(2, -1), NULL, 9), 2);
+	ck_assert_uint_eq(planner_holders(p, 1, set_of(0, 1, 2, -1), NULL, 9), 2);
+	ck_assert_uint_eq(planner_holders(p, 1, set_of(0, 1, 2, -1), NULL, 1), 1);
 	trio[2].outage = OUTAGE_DOWN;
 	trio[0].no_program = true;
 	begin();
-	ck_assert_uint_eq(planner_holders(p, 0, set_of(2, -1), 9), 1);
-	ck_assert_uint_eq(planner_holders(p, 2, set_of(0, -1), 9), 0);
+	ck_assert_uint_eq(planner_holders(p, 0, set_of(2, -1), NULL, 9), 1);
+	ck_assert_uint_eq(planner_holders(p, 2, set_of(0, -1), NULL, 9), 0);
 }
 END_TEST
 
@@ -220,14 +224,15 @@ static const struct {
 
 START_TEST(a_node_goes_to_a_capable_member_while_one_is_available)
 {
-	const struct bitset *candidates = set_of(0, 1, 2, -1), *capable = set_of(1, 2, -1);
+	const struct bitset *candidates = set_of(0, 1, 2, -1);
+	const struct planner_limits limits = {.capable = set_of(1, 2, -1)};
 
 	trio[0] = capable_cases[_i].mgt1;
 	trio[2] = capable_cases[_i].mgt3;
 	trio[2].nodes = 100;
 	begin();
-	ck_assert_int_eq(planner_add(p, 0, 1, candidates, capable, 0), PLANNER_MOVES);
-	ck_assert_int_eq(planner_assign(p, 1, candidates, capable, 0), PLANNER_MOVES);
+	ck_assert_int_eq(planner_add(p, 0, 1, candidates, &limits, 0), PLANNER_MOVES);
+	ck_assert_int_eq(planner_assign(p, 1, candidates, &limits, 0), PLANNER_MOVES);
 	for (size_t i = 0; i < 2; i++) {
 		ck_assert_uint_eq(move(i)->to, capable_cases[_i].to);
 		ck_assert(move(i)->incapable == (capable_cases[_i].to == 0));
@@ -238,11 +243,13 @@ END_TEST
 /* Balances six nodes of mgt3, half of which prefer mgt1. */
 static void balance_among(const struct bitset *capable)
 {
+	const struct planner_limits limits = {.capable = capable};
+
 	trio[1].active = true;
 	trio[2].nodes = 6;
 	begin();
 	for (uint32_t i = 0; i < 6; i++)
-		planner_add(p, i, 2, set_of(0, 1, 2, -1), capable, i % 2 ? 0 : PLANNER_NOBODY);
+		planner_add(p, i, 2, set_of(0, 1, 2, -1), &limits, i % 2 ? 0 : PLANNER_NOBODY);
 	while (!planner_balance(p, 100))
 		continue;
 }
@@ -305,6 +312,115 @@ START_TEST(a_member_whose_program_has_failed_loses_its_nodes_to_one_that_works)
 	trio[0].active = false;
 	begin();
 	ck_assert_str_eq(verdict(1, 0, set_of(0, 1, -1)), "moves");
+}
+END_TEST
+
+/* ---- BMCs out of reach ---- */
+
+/* Begins a plan. Each member has a letter: it reaches the BMCs, is unprobed, cut off or overdue, or nothing is known (?). */
+static void begin_with_reach(const char *letters)
+{
+	for (uint32_t i = 0; letters[i]; i++) {
+		if (letters[i] == 'r')
+			bitset_add(&reach.reaching, i);
+		if (letters[i] == 'u')
+			bitset_add(&reach.unprobed, i);
+		if (letters[i] == 'c' || letters[i] == 'o')
+			bitset_add(&reach.cut_off, i);
+		if (letters[i] == 'o')
+			bitset_add(&reach.overdue, i);
+	}
+	begin();
+}
+
+#define UP(...)                                                                                    \
+	{                                                                                          \
+		.active = true, __VA_ARGS__                                                        \
+	}
+
+/* A node of mgt1 that prefers mgt2, which also has fewer nodes than mgt3. */
+static const struct {
+	const char *reach;
+	struct planner_member members[3];
+	const char *verdict;
+	uint32_t to;
+	enum planner_cause cause;
+	unsigned holders;
+} reach_cases[] = {
+	/* Nothing moves without the fact, before the delay, or back. */
+	{"???", {UP(), UP(), UP()}, "stays", .holders = 3},
+	{"?rr", {UP(), UP(), UP()}, "stays", .holders = 3},
+	{"urr", {UP(), UP(), UP()}, "stays", .holders = 2},
+	{"crr", {UP(), UP(), UP()}, "stays", .holders = 2},
+	{"roo", {UP(), UP(), UP()}, "stays", .holders = 1},
+	/* An overdue manager loses the node only to a member that is known to do better. */
+	{"orr", {UP(), UP(), UP()}, "moves", 1, PLANNER_CUT_OFF, 2},
+	{"ocr", {UP(), UP(), UP()}, "moves", 2, PLANNER_CUT_OFF, 1},
+	{"our", {UP(), UP(), UP()}, "moves", 2, PLANNER_CUT_OFF, 1},
+	{"o?r", {UP(), UP(), UP()}, "moves", 2, PLANNER_CUT_OFF, 2},
+	{"o?r", {UP(), UP(), UP(.draining = true)}, "moves", 2, PLANNER_CUT_OFF, 2},
+	{"o?c", {UP(), UP(), UP()}, "unreached", .holders = 1},
+	{"orr", {UP(), UP(.outage = OUTAGE_DOWN), {}}, "unreached", .holders = 0},
+	{"orr", {UP(), UP(.no_program = true), UP(.shut_down = true)}, "unreached", .holders = 1},
+	{"orr", {UP(), UP(.moved_at = S(190)), UP()}, "moves", 2, PLANNER_CUT_OFF, 2},
+	{"orc", {UP(), UP(.moved_at = S(190)), UP()}, "waits", .holders = 1},
+	/* A failover prefers any member that works, but orphans no node. */
+	{"?c?", {{}, UP(), UP()}, "moves", 2, PLANNER_GONE, 1},
+	{"?ur", {{}, UP(), UP(.draining = true)}, "moves", 2, PLANNER_GONE, 1},
+	{"?cu", {{}, UP(), UP()}, "moves", 2, PLANNER_GONE, 0},
+	{"?oo", {{}, UP(), UP()}, "moves", 1, PLANNER_GONE, 0},
+	/* A drain or an outage gives no node to a member that lacks the BMC. */
+	{"rcr", {UP(.draining = true), UP(), UP()}, "moves", 2, PLANNER_DRAINED, 2},
+	{"rcu", {UP(.draining = true), UP(), UP()}, "kept", .holders = 1},
+	{"occ", {UP(.draining = true), UP(), UP()}, "kept", .holders = 0},
+	{"ocr", {UP(.draining = true), UP(), UP(.draining = true)}, "moves", 2, PLANNER_CUT_OFF, 1},
+	{"rcr", {UP(.outage = OUTAGE_FAILED), UP(), UP()}, "moves", 2, PLANNER_OUTAGE, 1},
+	{"rcu", {UP(.outage = OUTAGE_FAILED), UP(), UP()}, "stranded", .holders = 0},
+};
+
+START_TEST(a_member_works_for_a_node_unless_it_lacks_the_bmc)
+{
+	const struct bitset *all = set_of(0, 1, 2, -1);
+
+	memcpy(trio, reach_cases[_i].members, sizeof(trio));
+	trio[2].nodes = 100;
+	begin_with_reach(reach_cases[_i].reach);
+	ck_assert_uint_eq(planner_holders(p, 0, all, &reach_limits, 9), reach_cases[_i].holders);
+	ck_assert_str_eq(planner_verdict_name(planner_add(p, 0, 0, all, &reach_limits, 1)),
+		reach_cases[_i].verdict);
+	if (n_moves()) {
+		ck_assert_uint_eq(move(0)->to, reach_cases[_i].to);
+		ck_assert_int_eq(move(0)->cause, reach_cases[_i].cause);
+	}
+}
+END_TEST
+
+START_TEST(a_node_does_not_return_to_a_member_during_its_hold_down)
+{
+	trio[2].moved_at = S(190);
+	begin_with_reach("o?r");
+	ck_assert_int_eq(planner_add(p, 0, 0, set_of(0, 2, -1), &reach_limits, 2), PLANNER_WAITS);
+	ck_assert(planner_wakeup(p) == S(250));
+	config.now = S(250);
+	begin();
+	ck_assert_int_eq(planner_add(p, 0, 0, set_of(0, 2, -1), &reach_limits, 2), PLANNER_MOVES);
+	ck_assert_int_eq(planner_add(p, 1, 0, NULL, &reach_limits, 2), PLANNER_UNREACHED);
+}
+END_TEST
+
+/* mgt3 has two racks of four nodes, and mgt1 lacks the BMCs of the first. Half of that one prefers mgt1. */
+START_TEST(balancing_gives_a_member_only_nodes_whose_bmcs_it_reaches)
+{
+	trio[2].nodes = 8;
+	begin_with_reach(_i ? "c?r" : "u?r");
+	for (uint32_t i = 0; i < 8; i++)
+		planner_add(p, i, 2, set_of(0, 2, -1), i < 4 ? &reach_limits : NULL,
+			i < 2 ? 0 : PLANNER_NOBODY);
+	while (!planner_balance(p, 100))
+		continue;
+	ck_assert_uint_eq(n_moves(), 4);
+	for (size_t i = 0; i < 4; i++)
+		ck_assert_uint_ge(move(i)->node, 4);
 }
 END_TEST
 
@@ -618,6 +734,10 @@ static Suite *planner_suite(void)
 	tcase_add_loop_test(tc, a_node_goes_to_a_capable_member_while_one_is_available, 0,
 		ARRAY_SIZE(capable_cases));
 	tcase_add_test(tc, balancing_uses_other_members_only_if_no_capable_one_is_available);
+	tcase_add_loop_test(
+		tc, a_member_works_for_a_node_unless_it_lacks_the_bmc, 0, ARRAY_SIZE(reach_cases));
+	tcase_add_test(tc, a_node_does_not_return_to_a_member_during_its_hold_down);
+	tcase_add_loop_test(tc, balancing_gives_a_member_only_nodes_whose_bmcs_it_reaches, 0, 2);
 	tcase_add_test(tc, the_delay_is_waited_for);
 	tcase_add_test(tc, an_unknown_manager_is_gone_for_any_delay);
 	tcase_add_test(tc, the_wakeup_is_when_the_first_node_is_due);

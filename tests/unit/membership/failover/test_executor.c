@@ -262,6 +262,39 @@ START_TEST(a_member_whose_program_has_failed_loses_its_nodes_and_history_says_wh
 }
 END_TEST
 
+START_TEST(a_member_gives_up_the_nodes_whose_bmcs_it_cannot_reach_and_none_moves_back)
+{
+	world_begin();
+	world.conf->failover.hold_down = 3600 * USEC_PER_SEC;
+	world_group("rack", NULL, "mgt1,mgt2,mgt3");
+	kv_put(&world.kv, PREFIX "groups/rack/hardwaremanagement.manager", "bmc");
+	world_nodes(1, 5, "rack", "mgt2", NULL);
+	/* mgt1 does not probe */
+	world_reach("mgt3", NULL, NULL);
+	world_reach("mgt2", "lost", "n1,n2,n3");
+	world_move();
+	wait_state("watching");
+	kv_put(&world.kv, PREFIX "pause", "{}");
+	world_reach("mgt2", "due", "n1,n2,n3");
+	wait_state("paused");
+	ck_assert_uint_eq(managed_by("mgt2"), 5);
+	kv_delete(&world.kv, PREFIX "pause");
+	WAIT(managed_by("mgt3") == 3);
+	wait_state("watching");
+	ck_assert_uint_eq(managed_by("mgt2"), 2);
+	ck_assert_str_eq(history_last(world.history, HISTORY_FAILOVER)->actor, "leader");
+	ck_assert_str_eq(history_last(world.history, HISTORY_FAILOVER)->reason,
+		"mgt2 can't reach the BMCs in 10.1.3.0/24");
+
+	/* Now it is the other's turn, and only a record changes. */
+	world_reach("mgt2", NULL, NULL);
+	world_reach("mgt3", "due", "n1,n2,n3");
+	wait_state("waiting");
+	ck_assert_uint_eq(managed_by("mgt3"), 3);
+	world_end();
+}
+END_TEST
+
 static bool order_is_gone(void)
 {
 	return kv_get(&world.kv, PREFIX "rebalance")->mod == 0;
@@ -457,6 +490,8 @@ TCase *failover_executor_case(void)
 	tcase_add_test(t, a_drained_member_loses_its_nodes_and_history_says_why);
 	tcase_add_test(t, a_drained_member_is_the_last_resort);
 	tcase_add_test(t, a_member_whose_program_has_failed_loses_its_nodes_and_history_says_why);
+	tcase_add_test(
+		t, a_member_gives_up_the_nodes_whose_bmcs_it_cannot_reach_and_none_moves_back);
 	tcase_add_test(t, rebalancing_moves_as_many_as_ordered_and_ends);
 	tcase_add_test(t, an_orphan_is_taken_when_a_candidate_comes_back);
 	tcase_add_test(t, the_delay_is_waited_for);

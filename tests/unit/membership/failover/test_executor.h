@@ -54,6 +54,8 @@ void world_begin(void);
 void world_end(void);
 /* Creates world.executor. */
 void world_move(void);
+/* The member says that these nodes, with commas, are in a network that is "doubted", "lost" or "due". NULL: it has none. */
+void world_reach(const char *member, const char *state, const char *nodes);
 /* The member becomes active or inactive now. */
 void world_active(const char *name, bool active);
 /* The member has been inactive for longer than all delays. */

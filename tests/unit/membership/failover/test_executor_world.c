@@ -273,6 +273,20 @@ void world_move(void)
 	failover_executor_changed(world.executor);
 }
 
+void world_reach(const char *member, const char *state, const char *nodes)
+{
+	CLEANUP(freep) char *key = xasprintf(PREFIX "reach/%s", member);
+	CLEANUP(freep) char *value = NULL;
+
+	if (nodes)
+		value = xasprintf(
+			"{\"networks\":[{\"network\":\"10.1.3.0/"
+			"24\",\"state\":\"%s\",\"since\":1,\"nodes\":\"%s\","
+			"\"node\":\"n1\",\"host\":\"b\",\"port\":623,\"witness\":\"m\"}]}",
+			state, nodes);
+	kv_put(&world.kv, key, value ? value : "{\"networks\":[]}");
+}
+
 static void record_presence(const char *name, bool active)
 {
 	CLEANUP(freep) char *path = xasprintf("presence/%s", name);

@@ -134,6 +134,56 @@ START_TEST(a_manager_that_is_no_member_was_always_gone)
 }
 END_TEST
 
+static size_t lacking(const char *member, bool cut_off)
+{
+	CLEANUP(freep) const char *const *names = NULL;
+
+	return node_scan_lacking(scan, node_scan_member(scan, member), cut_off, &names);
+}
+
+/* mgt1 is taken for gone. n1 and n2 have a BMC, and n3 has none. */
+static const struct {
+	const char *manager, *state, *nodes; /* of all three; what mgt2 has said */
+	size_t cut_off, unprobed;
+} lacking_cases[] = {
+	{"mgt1", "lost", "n1,n2", 2, 0},
+	{"mgt1", "lost", "n2", 1, 0},
+	{"mgt1", "doubted", "n1,n2", 0, 0},
+	{"mgt1", "probing", NULL, 0, 2},
+	{"mgt1", NULL, NULL, 0, 0},
+	{"mgt2", "lost", "n1,n2", 2, 0},
+	{"mgt2", "probing", NULL, 0, 0},
+};
+
+START_TEST(nodes_that_would_lose_their_bmc_with_a_member_are_found)
+{
+	const char *gone = "mgt1";
+	const struct node_scan_options options = {
+		.without = &gone, .n_without = 1, .at_once = true};
+
+	world_begin();
+	world_nodes(1, 3, "", lacking_cases[_i].manager, "mgt1,mgt2");
+	kv_put(&world.kv, PREFIX "nodes/n1/hardwaremanagement.manager", "bmc1");
+	kv_put(&world.kv, PREFIX "nodes/n2/hardwaremanagement.manager", "bmc2");
+	world_reach("mgt1", NULL, NULL);
+	world_reach("mgt3", NULL, NULL);
+	if (lacking_cases[_i].nodes)
+		world_reach("mgt2", lacking_cases[_i].state, lacking_cases[_i].nodes);
+	else if (lacking_cases[_i].state)
+		kv_put(&world.kv, PREFIX "reach/mgt2", "{\"probing\":true,\"networks\":[]}");
+	run_scan(&options);
+	ck_assert_uint_eq(lacking("mgt2", true), lacking_cases[_i].cut_off);
+	ck_assert_uint_eq(lacking("mgt2", false), lacking_cases[_i].unprobed);
+
+	/* They lose nothing with a member that is no candidate, even if they are stuck. */
+	gone = "mgt3";
+	kv_put(&world.kv, PREFIX "outages/mgt1", "{}");
+	run_scan(&options);
+	ck_assert_uint_eq(lacking("mgt2", true) + lacking("mgt2", false), 0);
+	finish();
+}
+END_TEST
+
 /* Adds n members, m0 and so on. */
 static void add_members(unsigned n)
 {
@@ -450,6 +500,8 @@ TCase *node_scan_case(void)
 	tcase_add_test(t, nothing_moves_while_all_managers_are_there);
 	tcase_add_test(t, the_nodes_of_a_member_that_is_gone_are_spread);
 	tcase_add_test(t, a_manager_that_is_no_member_was_always_gone);
+	tcase_add_loop_test(t, nodes_that_would_lose_their_bmc_with_a_member_are_found, 0,
+		ARRAY_SIZE(lacking_cases));
 	tcase_add_test(t, nodes_of_a_member_beyond_the_limit_stay);
 	tcase_add_test(t, an_unfinished_failover_continues_at_once_after_a_listing);
 	tcase_add_test(t, a_member_that_returned_is_held_down_after_a_listing_too);
