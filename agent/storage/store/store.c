@@ -180,8 +180,6 @@ static int store_publish(struct store *store, struct err *err)
 
 	if (rc == 0)
 		rc = mdb_env_set_flags(store->env, MDB_NOSYNC, 0);
-	if (rc == 0)
-		rc = mdb_env_set_flags(store->env, MDB_NOMETASYNC, 1);
 	if (rc)
 		return store_failed(store, rc, "write", err);
 	if (rename(store->path, path) < 0)
@@ -214,8 +212,6 @@ void store_close(struct store *store)
 {
 	if (!store)
 		return;
-	if (store->env && store->published)
-		(void)mdb_env_sync(store->env, 1);
 	if (store->env)
 		mdb_env_close(store->env);
 	if (!store->published)

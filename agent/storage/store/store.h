@@ -11,9 +11,9 @@
  * the mark that they lead to. No run writes into a file that it did not create itself, for LMDB trusts what it
  * finds in there.
  *
- * Durability. A file is not synced before it is published. After that each commit syncs its pages before it
- * writes the page that makes the commit valid, but does not sync that page (MDB_NOMETASYNC): a power cut may
- * undo the last commits, never damage the file. The mark has the revision from which etcd has to be asked.
+ * Durability. A file is synced when it is published, and after that with each commit, so a power cut undoes none: members
+ * drop former keys by the revision on disk, and after a rescue the file may be the only copy of a change. The mark has the
+ * revision from which etcd has to be asked.
  *
  * Errors: when the disk is full or fails, the published file stays at the last commit that succeeded. Close the
  * store; only a new file with all keys can replace the published one.
