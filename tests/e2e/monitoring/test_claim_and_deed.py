@@ -63,6 +63,11 @@ def test_going_back_does_no_harm(room):
     play(room, ["undo@1 restore-only@2 restore-merge@4 restore-replace@3 ~1", "rescue@2 ~1", "disabled@3 ~1"])
 
 
+@pytest.mark.takes(300)
+def test_the_claims_hold_after_a_power_cut(room):
+    play(room, ["power-cut@1 ~10"])  # of all servers
+
+
 @pytest.mark.takes(1300)
 @pytest.mark.parametrize("part", range(1 if EVENTS else ROOMS))
 def test_the_claims_hold_in_random_rounds(room, part):

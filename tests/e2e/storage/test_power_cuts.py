@@ -318,7 +318,7 @@ class Rescue(Operation):
         self.members[0].power_on()
 
     def run(self):
-        return self.members[0].collective("rescue", "--yes", "--lost", "mgt2", "--snapshot", self.snapshot)
+        return self.members[0].collective("rescue", "--yes", "--snapshot", self.snapshot)
 
     def is_done(self):
         return self.members[0].is_active() and glob.glob(f"{self.victim.state_dir}/copy/saved-*")

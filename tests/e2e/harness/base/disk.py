@@ -134,7 +134,7 @@ class Disk:
 
 @pytest.fixture(name="disk")
 def disks():
-    """disk(folder) makes a Disk. Name it before `new_site` among the arguments of a test, so that it outlasts the site."""
+    """disk(folder) makes a Disk. Name it before `new_site` among a test's arguments, so that it outlasts the site."""
     made = []
 
     def make(folder):

@@ -71,8 +71,8 @@ def restart_agents(room):
 
 
 def cut_power(room, server, chance):
-    """Returns the servers that have lost it: that one, and some or all others. What earlier events have written is on the
-    disks by then, but not what the services write in the last seconds."""
+    """Returns the servers that have lost it: that one, and some or all others. What earlier events have written is on
+    the disks by then, but not what the services write in the last seconds."""
     others = [one for one in room.members if one is not server]
     lost = [server, *chance.sample(others, chance.choice([0, 1, 2, 3, 3]))]
     for one in lost:
