@@ -26,6 +26,8 @@ from harness.site import Site
 pytestmark = [pytest.mark.needs("root"), pytest.mark.usefixtures("short_leases")]
 
 SECRET = "custom.nodesecret.bios"
+DEFINE = f"nodedefine before {SECRET}=sesame"
+TTL = 16  # after most cuts, the member waits for the end of its lease
 
 
 def own_disk(member):
@@ -126,10 +128,10 @@ def test_damaged_keys_of_backups_are_not_overwritten(member):
 
 
 class Operation:
-    """On two servers, of which mgt1 is the only voter. `victim` has the disk that is cut. run() may fail at any point;
-    after a cut, an administrator repeats it unless is_done()."""
+    """On `size` servers, of which mgt1 is the only voter.
+    `victim` has the disk that is cut. run() may fail at any point; after a cut, it is repeated unless is_done()."""
 
-    victim_name, site_arguments = "mgt1", {}
+    size, victim_name, site_arguments = 1, "mgt1", {}
 
     def __init__(self, site, gate):
         def prepare(member):
@@ -141,13 +143,13 @@ class Operation:
         self.site, self.gate, self.prepare = site, gate, prepare
         self.expected = "before\n"
         self.members = self.make_members()
-        self.members[0].run(f"nodedefine before {SECRET}=sesame")
         self.set_up()
 
     def make_members(self):
-        return self.site.grown(2, prepare=self.prepare)
+        return self.site.grown(self.size, prepare=self.prepare)
 
     def set_up(self):
+        self.members[0].run(DEFINE)
         self.site.saved(self.members)
 
     def run(self):
@@ -191,11 +193,20 @@ class Start(Operation):
 
 
 class Found(Operation):
+    """The first node starts etcd, and the first invitation makes a collective of it."""
+
     def make_members(self):
         return [self.site.agent("mgt1", name="mgt1", prepare=self.prepare)]
 
+    def set_up(self):
+        self.is_defined = False
+
     def run(self):
-        self.answer = self.victim.collective("invite", "mgt2")
+        if not self.is_defined:
+            self.answer = self.victim.on_nodes(*DEFINE.split())
+            self.is_defined = self.answer.rc == 0
+        if self.is_defined:
+            self.answer = self.victim.collective("invite", "mgt2")
         return self.answer
 
     def is_done(self):
@@ -217,7 +228,7 @@ class Join(Operation):
         return [first, self.site.agent("mgt2", prepare=self.prepare)]
 
     def set_up(self):
-        """The second server has no cache yet."""
+        self.members[0].run(DEFINE)
 
     def run(self):
         return self.members[1].join(self.members[0], self.token)
@@ -234,7 +245,10 @@ class Admit(Join):
 
 
 class Rekey(Operation):
+    size = 2
+
     def set_up(self):
+        super().set_up()
         self.former = self.site.stored("before", SECRET)
 
     def run(self):
@@ -269,6 +283,7 @@ class Restore(Operation):
     """The command itself writes the copy that is the last way back."""
 
     def set_up(self):
+        super().set_up()
         self.backup = os.path.join(self.site.folder, "backup")
         collective(self.victim, "dump", self.backup, "--skipkeys")
         self.victim.run("nodedefine mistake")
@@ -294,7 +309,7 @@ class Migrate(Operation):
 
     def is_done(self):
         built_in = self.site.hosting.built_in
-        if len(built_in.client.list(self.site.key("active/"))) == 2:
+        if len(built_in.client.list(self.site.key("active/"))) == self.size:
             self.site.cluster = built_in
         return self.site.cluster is built_in
 
@@ -306,6 +321,7 @@ class Rescue(Operation):
     """From a snapshot. Only the victim's cache has the later work."""
 
     def set_up(self):
+        super().set_up()
         self.snapshot = json.loads(collective(self.members[0], "snapshot", "--json").out)["made"]
         self.members[0].run("nodedefine later")
         self.expected += "later\n"
@@ -325,7 +341,6 @@ class Rescue(Operation):
 
     def recover(self):
         self.repeat()
-        self.members[1].power_on()
 
     def judge(self):
         wait_until(self.is_done, "the cache to be saved")
@@ -338,7 +353,7 @@ class Rescue(Operation):
 
 
 class ReturnAfterRescue(Rescue):
-    victim_name = "mgt2"
+    size, victim_name = 2, "mgt2"
 
     def set_up(self):
         super().set_up()
@@ -354,7 +369,7 @@ class ReturnAfterRescue(Rescue):
 @contextlib.contextmanager
 def site_for(kind, sites):
     """A sweep has too many sites to keep them until the end. One that has failed stays, for the report."""
-    sites.append(Site(confluent=None, **kind.site_arguments))
+    sites.append(Site(confluent=None, ttl=TTL, **kind.site_arguments))
     yield sites[-1]
     assert not sites.pop().shut_down()
 
