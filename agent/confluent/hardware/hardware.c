@@ -329,15 +329,14 @@ void hardware_set_port_closed(struct hardware *hardware, bool closed)
 	hardware->port_closed = closed;
 }
 
-/* True: a node that came here would lose its BMC, its remote commands or its console. A program that is fed may be
+/* True: a node that came here would lose its remote commands or its console. A program that is fed may be
  * meant to run without consoles, and so without a guard. */
 static bool hardware_is_last_choice(const struct hardware *hardware)
 {
 	const struct guard_client *guard = hardware->config.guard_client;
 
-	return hardware_outcomes(hardware)->nodes.failing || hardware->port_closed ||
-	       (hardware_is_followed(hardware) && guard_trouble(guard) &&
-		       !guard_finds_no_process(guard));
+	return hardware->port_closed || (hardware_is_followed(hardware) && guard_trouble(guard) &&
+						!guard_finds_no_process(guard));
 }
 
 static struct outage_inspection hardware_on_inspect(void *arg)
@@ -425,7 +424,6 @@ static void hardware_watch_outcomes(struct hardware *hardware)
 	hardware->outcomes = outcome_watch_new(&(struct outcome_watch_config){
 		.rt = hardware->config.rt,
 		.database = hardware->config.database,
-		.program = hardware->program,
 		.follows = hardware_is_followed(hardware),
 		.has_consoles = hardware_on_has_consoles,
 		.changed = hardware_on_troubled,

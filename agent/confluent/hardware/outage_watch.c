@@ -32,7 +32,7 @@ struct outage_watch {
 	struct outage outage;
 	char reason[REASON_MAX]; /* the last error of the program */
 	bool no_program;	 /* there is none here, and another member has an outage */
-	bool failing;		 /* most of its nodes are, and it has no outage */
+	bool failing;		 /* it lacks its guard or its port, and has no outage */
 	bool resumed;		 /* the key of an earlier run was looked for */
 	bool stopped;
 	struct loop_defer *work;
@@ -58,7 +58,7 @@ static bool outage_watch_sees_other(const struct outage_watch *watch)
 	return false;
 }
 
-/* or_failing: a member counts although many of its nodes fail. That is an estimate, so the planner still gives it nodes. */
+/* or_failing: a member counts although it lacks its guard or its port, because the planner still gives it nodes. */
 static bool outage_watch_sees_sound_member(const struct outage_watch *watch, bool or_failing)
 {
 	const struct outage_watch_config *config = &watch->config;

@@ -12,7 +12,6 @@
 #include "consolelog/log_folder.h"
 #include "consolelog/log_reader.h"
 #include "hardware/outcome_file.h"
-#include "hardware/program.h"
 #include "hardware/setup.h"
 #include "identity/identity.h"
 #include "identity/runtime.h"
@@ -37,12 +36,8 @@
 #define DISK_FULL ((uint64_t)64 << 10)
 /* Nobody removes the logs of a confluent that has run for a shorter time. */
 #define YOUNG_SECONDS 3600
-/* Confluent gives up on a BMC long before that. */
-#define RECHECK_TIMEOUT (120 * USEC_PER_SEC)
-/* From the beginning of a recheck that no BMC answers to the next one. Confluent logs a trace for some errors. */
-#define RECHECK_PERIOD (20 * USEC_PER_SEC)
-#define POWER	       "/power/state"
-#define BMC	       "hardwaremanagement.manager"
+#define POWER	      "/power/state"
+#define BMC	      "hardwaremanagement.manager"
 
 /* The thread's, until it is done. */
 struct log_poll {
@@ -63,9 +58,6 @@ struct outcome_watch {
 	struct outcomes *outcomes;
 	struct outcome_file *file;
 	usec_t created_at;
-	struct program_conn *recheck; /* NULL: none is under way */
-	usec_t recheck_ends;	      /* at the latest */
-	usec_t next_recheck;	      /* at the earliest */
 	struct outcome_report report;
 	struct loop_timer *timer;
 	struct worker *worker; /* NULL: it was not needed so far */
@@ -101,14 +93,6 @@ static bool watch_counts_node(const struct outcome_watch *w, const struct db *db
 
 	return (alone || text_eq(db_managed_text(db, node), w->config.rt->identity->name)) &&
 	       *node_text(db, node, BMC);
-}
-
-static bool watch_on_node_exists(const char *name, void *arg)
-{
-	const struct db *db = watch_db(arg);
-	uint32_t node;
-
-	return db_node_find(db, name, &node) && *node_text(db, node, BMC);
 }
 
 static bool watch_on_node_is_own(const char *name, void *arg)
@@ -179,15 +163,8 @@ static bool error_is_failure(int64_t code, const char *error, const char *resour
 	return code == 502 || code == 504;
 }
 
-/* True: the request has not reached the BMC. Plugins report a refused login in many ways, so any other failure may be one. */
-static bool error_is_silence(int64_t code, const char *error)
-{
-	return code == 504 || strstr(error, "[Errno ") || strstr(error, "timeout") ||
-	       strstr(error, "timed out");
-}
-
-static void watch_note_answer(struct outcome_watch *w, const char *node, const char *resource,
-	const json *answer, bool recheck)
+static void watch_note_answer(
+	struct outcome_watch *w, const char *node, const char *resource, const json *answer)
 {
 	const usec_t now = loop_now(w->config.rt->loop);
 	const char *error = json_text(json_get(answer, "error"));
@@ -195,24 +172,14 @@ static void watch_note_answer(struct outcome_watch *w, const char *node, const c
 	int64_t code = 0;
 	uint32_t number;
 
-	if (!db || !db_node_find(db, node, &number))
+	if (!db || !db_node_find(db, node, &number) || !watch_counts_node(w, db, number))
 		return;
 	if (error && (json_i64(answer, "errorcode", &code, NULL) < 0 ||
 			     !error_is_failure(code, error, resource)))
 		return;
+	outcomes_note_request(
+		w->outcomes, node, error, error ? watch_login_sum(w, db, number, false) : 0, now);
 	outcome_file_changed(w->file);
-	if (watch_counts_node(w, db, number)) {
-		if (recheck)
-			outcomes_note_recheck(w->outcomes, node, error, now);
-		else
-			outcomes_note_request(w->outcomes, node, error, now);
-		if (error && !error_is_silence(code, error))
-			outcomes_set_refused(
-				w->outcomes, node, watch_login_sum(w, db, number, false));
-	} else if (!error && !recheck && outcomes_find(w->outcomes, node, NULL)) {
-		/* `on --here` has shown that a drained member works again, so its former nodes count no longer. */
-		outcomes_prune(w->outcomes, watch_on_node_is_own, watch_on_node_is_own, w);
-	}
 }
 
 void outcome_watch_answer(struct outcome_watch *w, const char *path, const struct frame *frame)
@@ -229,100 +196,22 @@ void outcome_watch_answer(struct outcome_watch *w, const char *path, const struc
 		const json *part;
 
 		json_foreach (part, json_get(answer, "databynode"))
-			watch_note_answer(w, json_name(part), resource, part, false);
+			watch_note_answer(w, json_name(part), resource, part);
 	} else if (one && !json_get(answer, "_requestdone") && !json_get(answer, "item")) {
 		CLEANUP(freep) char *node = xstrndup(one, (size_t)(resource - one));
 
-		watch_note_answer(w, node, resource, answer, false);
+		watch_note_answer(w, node, resource, answer);
 	}
 }
 
-/* ---- rechecks ---- */
-
-static void watch_end_recheck(struct outcome_watch *w)
-{
-	program_conn_free(TAKE(w->recheck));
-}
-
-static void watch_on_recheck_frame(const struct frame *frame, void *arg)
-{
-	struct outcome_watch *w = arg;
-	CLEANUP(json_freep) json *answer = NULL;
-	const json *part;
-
-	if (frame->type != FRAME_JSON || frame->len > FRAME_MAX ||
-		json_parse(frame->body, frame->len, &answer, NULL) < 0)
-		return;
-	/* The errors of a confluent that is out of service say nothing about BMCs. */
-	if (json_get(answer, "_requestdone") || !w->config.has_consoles(w->config.arg)) {
-		watch_end_recheck(w);
-		return;
-	}
-	if (!json_is_object(json_get(answer, "databynode")))
-		return;
-	json_foreach (part, json_get(answer, "databynode")) {
-		watch_note_answer(w, json_name(part), POWER, part, true);
-		if (!json_get(part, "error"))
-			w->next_recheck = 0;
-	}
-}
-
-static void watch_on_recheck_closed(int rc UNUSED, const char *why UNUSED, void *arg)
-{
-	watch_end_recheck(arg);
-}
-
-/* One name that a noderange can't have would fail the request for all. */
-static bool watch_on_node_can_be_rechecked(const char *name, void *arg)
-{
-	for (const char *c = name; *c; c++) {
-		if (!text_is_alnum(*c) && (c == name || !strchr("-_.", *c)))
-			return false;
-	}
-	return watch_on_node_is_own(name, arg);
-}
-
-static void watch_begin_recheck(struct outcome_watch *w)
-{
-	static const struct program_ops ops = {
-		.frame = watch_on_recheck_frame, .closed = watch_on_recheck_closed};
-	CLEANUP(buf_done) struct buf request = BUF_INIT(FRAME_REQUEST_MAX);
-	const char *nodes[OUTCOMES_RECHECK_MAX];
-	const size_t n =
-		outcomes_choose_rechecks(w->outcomes, watch_on_node_can_be_rechecked, w, nodes);
-	int rc = buf_str(&request, "{\"operation\":\"retrieve\",\"path\":\"/noderange/");
-
-	for (size_t i = 0; i < n && rc == 0; i++)
-		rc = buf_printf(&request, "%s%s", i ? "," : "", nodes[i]);
-	if (n == 0 || rc < 0 || buf_str(&request, POWER "\"}") < 0)
-		return;
-	w->recheck = program_conn_new_own(w->config.program, &ops, w);
-	w->recheck_ends = loop_now(w->config.rt->loop) + RECHECK_TIMEOUT;
-	w->next_recheck = loop_now(w->config.rt->loop) + RECHECK_PERIOD;
-	if (program_conn_send(w->recheck, FRAME_JSON, request.data, request.len, NULL) < 0)
-		watch_end_recheck(w);
-}
-
-static void watch_recheck(struct outcome_watch *w)
-{
-	const usec_t now = loop_now(w->config.rt->loop);
-
-	if (now >= w->recheck_ends)
-		watch_end_recheck(w);
-	if (w->recheck || now < w->next_recheck)
-		return;
-	if (w->report.nodes.failing && w->config.has_consoles(w->config.arg))
-		watch_begin_recheck(w);
-}
-
-/* After the address or the credentials have changed, a login is worth another attempt. */
-static void watch_review_refusal(struct outcome_watch *w, const struct db *db, uint32_t node)
+/* A failure says nothing about a BMC whose address or credentials have changed since. */
+static void watch_review_failure(struct outcome_watch *w, const struct db *db, uint32_t node)
 {
 	const char *name = db_node_name(db, node);
-	const uint64_t refused = outcomes_refused(w->outcomes, name);
+	const uint64_t login = outcomes_failed_login(w->outcomes, name);
 
-	if (refused && refused != watch_login_sum(w, db, node, false))
-		outcomes_set_refused(w->outcomes, name, 0);
+	if (login && login != watch_login_sum(w, db, node, false))
+		outcomes_forget_request(w->outcomes, name);
 }
 
 /* ---- the logs, on the thread ---- */
@@ -426,16 +315,14 @@ static void watch_judge(struct outcome_watch *w)
 	const bool was_failing = verdict->failing;
 
 	if (watch_db(w))
-		outcomes_prune(w->outcomes, watch_on_node_exists, watch_on_node_is_own, w);
+		outcomes_prune(w->outcomes, watch_on_node_is_own, w);
 	outcomes_judge(w->outcomes, loop_now(w->config.rt->loop), verdict);
-	w->report.example_moved =
-		verdict->failing && watch_db(w) && !watch_on_node_is_own(verdict->node, w);
 	outcome_file_changed(w->file);
 	if (verdict->failing && !was_failing)
-		log_warning("hardware", "most recently tried nodes are failing, such as %s: %s",
+		log_warning("hardware", "most nodes have stopped working, such as %s: %s",
 			verdict->node, verdict->error);
 	if (was_failing && !verdict->failing)
-		log_info("hardware", "the recently tried nodes no longer fail");
+		log_info("hardware", "most nodes no longer fail");
 	w->config.changed(w->config.arg);
 }
 
@@ -511,7 +398,7 @@ static void watch_visit_nodes(struct outcome_watch *w, const struct db *db, stru
 			continue;
 		counted++;
 		name = db_node_name(db, node);
-		watch_review_refusal(w, db, node);
+		watch_review_failure(w, db, node);
 		if (!node_is_logged(db, node))
 			outcomes_note_console(w->outcomes, name, OUTCOME_NO_CONSOLE, now);
 		else if (has_consoles)
@@ -546,9 +433,6 @@ static void watch_on_timer(void *arg)
 	struct log_poll *p = watch_make_poll(w);
 
 	loop_timer_after(w->timer, PERIOD);
-	/* This comes first, so that confluent has a period to get the credentials that a visit finds. */
-	if (db)
-		watch_recheck(w);
 	if (db && !w->polling)
 		watch_visit_nodes(w, db, p);
 	if (!p) {
@@ -587,7 +471,6 @@ void outcome_watch_free(struct outcome_watch *w)
 	if (w->worker)
 		worker_abandon(w->worker);
 	loop_timer_free(w->timer);
-	program_conn_free(w->recheck);
 	outcome_file_free(w->file);
 	outcomes_free(w->outcomes);
 	free(w->report.logs_error);

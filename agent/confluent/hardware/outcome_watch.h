@@ -1,7 +1,7 @@
 /*
  * struct outcome_watch: judges this member's confluent by its results (hardware/outcomes.h). It reads the answers that pass
- * through the agent, and polls the console logs and their disk on a thread. Only while most nodes fail does it send
- * requests itself: it reads their power state. The outcomes outlast the agent (hardware/outcome_file.h).
+ * through the agent, and polls the console logs and their disk on a thread. It sends no request. The outcomes outlast the
+ * agent (hardware/outcome_file.h).
  */
 #ifndef HARDWARE_OUTCOME_WATCH_H
 #define HARDWARE_OUTCOME_WATCH_H
@@ -12,13 +12,11 @@
 struct api_database;
 struct frame;
 struct outcome_watch;
-struct program;
 struct runtime;
 
 struct outcome_watch_config {
 	const struct runtime *rt;
 	const struct api_database *database;
-	struct program *program;
 	bool follows; /* the program is a confluent that follows; the logs of another one are not known */
 	/* True: confluent is in service, and allowed to have its consoles. */
 	bool (*has_consoles)(void *arg);
@@ -29,7 +27,6 @@ struct outcome_watch_config {
 
 struct outcome_report {
 	struct outcome_verdict nodes;
-	bool example_moved; /* the node of that verdict has another manager now, so it is not rechecked */
 	struct disk_facts disk; /* of the logs */
 	char *logs_error;	/* set while that disk is full */
 	bool was_full; /* since confluent has started; it does not go on with a log after a failed write */

@@ -22,11 +22,9 @@ struct outcome {
 	usec_t console_since;
 	bool down;		 /* the console was seen to be, for OUTCOMES_CONNECT */
 	bool down_after_request; /* the console was seen to be, however briefly */
-	bool inherited;		 /* from an earlier run, and without a request since */
 	bool inherited_console;	 /* no poll of this run has confirmed it */
-	bool moved;		 /* the member no longer has the node */
-	bool rechecked;		 /* it has had its turn */
-	uint64_t refused;	 /* see outcomes_set_refused() */
+	bool has_worked;	 /* on this member */
+	uint64_t failed_login;	 /* that of the error */
 	usec_t answered_at;	 /* the BMC first has, while the console is down; 0: it has not */
 	struct outcome_login login;
 	char node[];
@@ -36,7 +34,6 @@ struct outcomes {
 	struct hash_key key;
 	struct table table;
 	struct list all; /* the last example comes first */
-	bool recovering; /* a BMC of the last recheck has answered */
 };
 
 struct tally {
@@ -69,6 +66,7 @@ static struct outcome *outcome_get(struct outcomes *o, const char *node)
 static void outcome_forget_request(struct outcome *one)
 {
 	free(TAKE(one->error));
+	one->failed_login = 0;
 	one->request_expires = 0;
 	one->down_after_request = false;
 }
@@ -81,13 +79,10 @@ static void outcome_remove(struct outcomes *o, struct outcome *one)
 	free(one);
 }
 
-static void outcome_note_answer(struct outcome *one, bool answered, usec_t now)
+static void outcome_note_answer(struct outcome *one, usec_t at)
 {
-	one->refused = 0;
-	if (!answered)
-		one->answered_at = 0;
-	else if (one->console == OUTCOME_CONSOLE_DOWN && !one->answered_at)
-		one->answered_at = now;
+	if (one->console == OUTCOME_CONSOLE_DOWN && one->console_since <= at && !one->answered_at)
+		one->answered_at = at;
 }
 
 /* Confluent takes minutes to try a console again. If its BMC has answered meanwhile, the node does not fail for that time. */
@@ -98,46 +93,49 @@ static bool outcome_fails(const struct outcome *one, usec_t now)
 	return one->down && (!one->answered_at || now >= one->answered_at + OUTCOMES_WINDOW);
 }
 
-void outcomes_note_request(struct outcomes *o, const char *node, const char *error, usec_t now)
+void outcomes_note_request(
+	struct outcomes *o, const char *node, const char *error, uint64_t login, usec_t now)
 {
 	struct outcome *one = outcome_get(o, node);
 
 	outcome_forget_request(one);
-	outcome_note_answer(one, !error, now);
-	one->inherited = false;
 	one->request_expires = now + OUTCOMES_WINDOW;
-	if (error) {
-		one->error = xasprintf("%.*s", OUTCOMES_ERROR_MAX, error);
-		text_drop_partial_char(one->error);
+	if (!error) {
+		one->has_worked = true;
+		outcome_note_answer(one, now);
+		return;
 	}
+	one->answered_at = 0;
+	one->failed_login = login;
+	one->error = xasprintf("%.*s", OUTCOMES_ERROR_MAX, error);
+	text_drop_partial_char(one->error);
 }
 
-void outcomes_note_recheck(struct outcomes *o, const char *node, const char *error, usec_t now)
+uint64_t outcomes_failed_login(const struct outcomes *o, const char *node)
+{
+	const struct outcome *one = outcome_find(o, node);
+
+	return one ? one->failed_login : 0;
+}
+
+void outcomes_forget_request(struct outcomes *o, const char *node)
+{
+	struct outcome *one = outcome_find(o, node);
+
+	if (one)
+		outcome_forget_request(one);
+}
+
+void outcomes_note_return(struct outcomes *o, const char *node, usec_t at)
 {
 	struct outcome *one = outcome_find(o, node);
 
 	if (!one)
 		return;
-	outcome_note_answer(one, !error, now);
-	if (error)
-		return;
-	free(TAKE(one->error));
-	o->recovering = true;
-}
-
-void outcomes_set_refused(struct outcomes *o, const char *node, uint64_t login)
-{
-	struct outcome *one = outcome_find(o, node);
-
-	if (one)
-		one->refused = login;
-}
-
-uint64_t outcomes_refused(const struct outcomes *o, const char *node)
-{
-	const struct outcome *one = outcome_find(o, node);
-
-	return one ? one->refused : 0;
+	if (one->error && one->request_expires <= at + OUTCOMES_WINDOW)
+		outcome_forget_request(one);
+	if (!one->error)
+		outcome_note_answer(one, at);
 }
 
 /* Consoles are polled, so one that is now found connected may have logged in before the request failed. If the order is not
@@ -160,8 +158,8 @@ void outcomes_note_console(
 		one->console_since = now;
 	if (console != OUTCOME_CONSOLE_DOWN)
 		one->answered_at = 0;
-	if (console == OUTCOME_CONSOLE_CONNECTED && !one->error)
-		one->refused = 0;
+	if (console == OUTCOME_CONSOLE_CONNECTED)
+		one->has_worked = true;
 	one->inherited_console = false;
 	one->console = console;
 	one->console_expires = now + OUTCOMES_WINDOW;
@@ -217,14 +215,12 @@ static void outcomes_expire(struct outcomes *o, usec_t now)
 	}
 }
 
-void outcomes_prune(
-	struct outcomes *o, outcomes_node_fn *exists, outcomes_node_fn *is_own, void *arg)
+void outcomes_prune(struct outcomes *o, outcomes_node_fn *is_own, void *arg)
 {
 	struct outcome *one, *next;
 
 	list_foreach_safe (one, next, &o->all, order) {
-		one->moved = !is_own(one->node, arg);
-		if (!exists(one->node, arg) || (one->inherited && one->moved))
+		if (!is_own(one->node, arg))
 			outcome_remove(o, one);
 	}
 }
@@ -248,22 +244,20 @@ static bool tally_fails(const struct tally *tally, size_t nodes)
 	return tally->failed >= OUTCOMES_MANY || 2 * tally->failed > nodes;
 }
 
-static bool outcomes_mostly_fail(const struct outcomes *o, usec_t now, bool with_moved)
+static bool outcomes_mostly_fail(const struct outcomes *o, usec_t now)
 {
 	struct tally either = {0}, unexplained = {0};
 	const struct outcome *one;
-	size_t nodes = 0;
 
 	list_foreach (one, &o->all, order) {
-		if (one->moved && !with_moved)
+		if (!one->has_worked)
 			continue;
-		nodes++;
 		if (one->request_expires || outcome_has_console(one))
 			tally_add(&either, outcome_fails(one, now));
 		if (one->request_expires && one->console != OUTCOME_CONSOLE_DOWN)
 			tally_add(&unexplained, one->error);
 	}
-	return tally_fails(&either, nodes) || tally_fails(&unexplained, nodes);
+	return tally_fails(&either, o->table.count) || tally_fails(&unexplained, o->table.count);
 }
 
 /* Prefers a request, because confluent does not log why a console is down. */
@@ -272,6 +266,8 @@ static void outcomes_choose_example(struct outcomes *o, usec_t now, struct outco
 	struct outcome *one, *example = NULL;
 
 	list_foreach (one, &o->all, order) {
+		if (!one->has_worked)
+			continue;
 		if (one->error || (outcome_fails(one, now) && !example))
 			example = one;
 		if (one->error)
@@ -317,8 +313,7 @@ void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 		.failed = requests.failed,
 		.consoles = consoles.tried,
 		.consoles_down = consoles.failed,
-		.failing =
-			outcomes_mostly_fail(o, now, true) || outcomes_mostly_fail(o, now, false),
+		.failing = outcomes_mostly_fail(o, now),
 	};
 	if (ret->failing)
 		outcomes_choose_example(o, now, ret);
@@ -326,42 +321,6 @@ void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret)
 		outcomes_fold(o, false, ret->failed_nodes);
 	if (ret->consoles_down)
 		outcomes_fold(o, true, ret->down_nodes);
-}
-
-/* ---- rechecks ---- */
-
-static size_t outcomes_continue_turn(
-	struct outcomes *o, outcomes_node_fn *is_own, void *arg, size_t max, const char **ret)
-{
-	struct outcome *one;
-	size_t n = 0;
-
-	list_foreach (one, &o->all, order) {
-		const bool is_silent = one->error || (one->down && !one->answered_at);
-
-		if (n == max)
-			break;
-		if (!is_silent || one->refused || one->rechecked || !is_own(one->node, arg))
-			continue;
-		one->rechecked = true;
-		ret[n++] = one->node;
-	}
-	return n;
-}
-
-size_t outcomes_choose_rechecks(struct outcomes *o, outcomes_node_fn *is_own, void *arg,
-	const char *ret[OUTCOMES_RECHECK_MAX])
-{
-	const size_t max = o->recovering ? OUTCOMES_RECHECK_MAX : OUTCOMES_RECHECK_FEW;
-	const size_t n = outcomes_continue_turn(o, is_own, arg, max, ret);
-	struct outcome *one;
-
-	o->recovering = false;
-	if (n)
-		return n;
-	list_foreach (one, &o->all, order)
-		one->rechecked = false;
-	return outcomes_continue_turn(o, is_own, arg, max, ret);
 }
 
 /* ---- across a restart of the agent ---- */
@@ -372,11 +331,12 @@ enum {
 	SAVED_FAILED,
 	SAVED_CONNECTED,
 	SAVED_DOWN,
-	SAVED_REFUSED,
+	SAVED_FAILED_LOGIN,
 	SAVED_STORED,
 	SAVED_CLEAR,
 	SAVED_CHANGED_AFTER,
 	SAVED_CHANGED_BEFORE,
+	SAVED_NEVER_WORKED, /* releases 0.8.0 and 0.9.0 lack it */
 	SAVED_NUMBERS
 };
 
@@ -386,11 +346,12 @@ static void outcome_numbers(const struct outcome *one, uint64_t ret[SAVED_NUMBER
 	ret[SAVED_FAILED] = one->error != NULL;
 	ret[SAVED_CONNECTED] = one->console == OUTCOME_CONSOLE_CONNECTED;
 	ret[SAVED_DOWN] = one->down && !one->answered_at;
-	ret[SAVED_REFUSED] = one->refused;
+	ret[SAVED_FAILED_LOGIN] = one->failed_login;
 	ret[SAVED_STORED] = one->login.stored;
 	ret[SAVED_CLEAR] = one->login.clear;
 	ret[SAVED_CHANGED_AFTER] = (uint64_t)one->login.changed_after;
 	ret[SAVED_CHANGED_BEFORE] = (uint64_t)one->login.changed_before;
+	ret[SAVED_NEVER_WORKED] = !one->has_worked;
 }
 
 uint64_t outcomes_digest(const struct outcomes *o)
@@ -456,6 +417,8 @@ static bool outcome_parse_numbers(char *text, uint64_t ret[SAVED_NUMBERS])
 	for (size_t i = 0; i < SAVED_NUMBERS; i++) {
 		const char *word = text_take_word(&text, " ");
 
+		if (!word && i == SAVED_NEVER_WORKED)
+			break;
 		if (!word || num_hex(word, &ret[i]) < 0)
 			return false;
 	}
@@ -467,7 +430,7 @@ static void outcomes_parse_line(struct outcomes *o, char *line, int64_t seen_at,
 	char *numbers = strsep(&line, "\t");
 	const char *node = strsep(&line, "\t");
 	enum outcome_console console = OUTCOME_CONSOLE_UNKNOWN;
-	uint64_t saved[SAVED_NUMBERS];
+	uint64_t saved[SAVED_NUMBERS] = {};
 	struct outcome *one;
 
 	if (!line || !outcome_parse_numbers(numbers, saved))
@@ -477,14 +440,14 @@ static void outcomes_parse_line(struct outcomes *o, char *line, int64_t seen_at,
 	if (saved[SAVED_DOWN])
 		console = OUTCOME_CONSOLE_DOWN;
 	if (saved[SAVED_REQUESTED])
-		outcomes_note_request(o, node, saved[SAVED_FAILED] ? line : NULL, now);
+		outcomes_note_request(
+			o, node, saved[SAVED_FAILED] ? line : NULL, saved[SAVED_FAILED_LOGIN], now);
 	outcomes_note_console(o, node, console, now);
 	one = outcome_get(o, node);
-	one->inherited = true;
 	one->inherited_console = true;
 	one->down = saved[SAVED_DOWN];
 	one->console_since = now - OUTCOMES_CONNECT;
-	one->refused = saved[SAVED_REFUSED];
+	one->has_worked = !saved[SAVED_NEVER_WORKED];
 	one->login = (struct outcome_login){
 		.stored = saved[SAVED_STORED],
 		.clear = saved[SAVED_CLEAR],

@@ -1,20 +1,16 @@
 /*
  * struct outcomes: how the work for this member's nodes has ended lately, and whether most of them fail. Pure: no I/O, no clock.
  *
+ * The probes find a network that only this member has lost (probe/prober.h). This is the estimate for what they can't see: a wrong
+ * password or address, or BMCs that answer no member. It is only shown.
+ *
  * A node fails if its last request did, or if its console has stayed down. The member is failing in two cases:
  *
- *     most of the nodes with a request or a console fail        it has lost the network of the BMCs
- *     most requests fail for nodes whose console is not down    its resolver is dead, which open consoles don't notice
+ *     most of the nodes with a request or a console fail
+ *     most requests fail for nodes whose console is not down    open consoles don't notice a dead resolver
  *
- * So a dead chassis does not count, however often it is tried, while the consoles of the other nodes are connected. In both
- * cases OUTCOMES_MANY nodes have to fail, or else at least two and most of all that the member has.
- *
- * That is judged with and without the nodes that have moved away. So a drain does not end the estimate, and what went well with
- * former nodes does not hide that the present ones fail.
- *
- * That estimate must not outlive its cause, so the BMCs of a failing member are rechecked: a few at a time, and all the others as
- * soon as one answers. A recheck only ends failures; it neither adds nor prolongs one. A login that was refused is not repeated
- * with the same credentials, because a BMC may lock the account for that.
+ * OUTCOMES_MANY nodes have to fail, or else at least two and most of all. Only nodes that have worked on this member count for
+ * that. So a dark rack is no news about the member to which a drain has moved it.
  */
 #ifndef HARDWARE_OUTCOMES_H
 #define HARDWARE_OUTCOMES_H
@@ -29,13 +25,10 @@
 #define OUTCOMES_MANY	   8
 #define OUTCOMES_ERROR_MAX 200
 #define OUTCOMES_RANGE_MAX 400
-/* An outcome counts this long, also if its node has moved away. */
+/* An outcome counts this long. */
 #define OUTCOMES_WINDOW (300 * USEC_PER_SEC)
 /* A sound console needs less to connect. */
 #define OUTCOMES_CONNECT (30 * USEC_PER_SEC)
-/* The nodes in one recheck: while no BMC answers, and after one has. */
-#define OUTCOMES_RECHECK_FEW 8
-#define OUTCOMES_RECHECK_MAX 250
 
 enum outcome_console {
 	OUTCOME_NO_CONSOLE, /* it is not connected, and need not be */
@@ -68,15 +61,14 @@ struct outcomes;
 struct outcomes *outcomes_new(const struct hash_key *key);
 void outcomes_free(struct outcomes *o);
 
-/* error: that of confluent; NULL: the node's BMC has answered. */
-void outcomes_note_request(struct outcomes *o, const char *node, const char *error, usec_t now);
-/* The same for the result of a recheck. */
-void outcomes_note_recheck(struct outcomes *o, const char *node, const char *error, usec_t now);
-/* Call it after either, if the BMC may have refused the login. login: a checksum of its address and credentials. 0: they have
- * changed since. */
-void outcomes_set_refused(struct outcomes *o, const char *node, uint64_t login);
-/* Returns that checksum; 0: no login was refused. */
-uint64_t outcomes_refused(const struct outcomes *o, const char *node);
+/* error: that of confluent; NULL: the node's BMC has answered. login: a checksum of its address and credentials. */
+void outcomes_note_request(
+	struct outcomes *o, const char *node, const char *error, uint64_t login, usec_t now);
+/* Returns that checksum if the last request has failed, and else 0. */
+uint64_t outcomes_failed_login(const struct outcomes *o, const char *node);
+void outcomes_forget_request(struct outcomes *o, const char *node);
+/* The node's network has answered probes again since that time. Earlier failures end, and its console gets time to connect. */
+void outcomes_note_return(struct outcomes *o, const char *node, usec_t at);
 /* Call it for each node of the member, more often than OUTCOMES_WINDOW. */
 void outcomes_note_console(
 	struct outcomes *o, const char *node, enum outcome_console console, usec_t now);
@@ -88,13 +80,8 @@ struct outcome_login *outcomes_login(struct outcomes *o, const char *node);
 void outcomes_judge(struct outcomes *o, usec_t now, struct outcome_verdict *ret);
 
 typedef bool outcomes_node_fn(const char *node, void *arg);
-/* Notes which nodes have moved away. Forgets those that no longer exist, and those of an earlier run that have moved. */
-void outcomes_prune(
-	struct outcomes *o, outcomes_node_fn *exists, outcomes_node_fn *is_own, void *arg);
-/* Chooses failing nodes of the member, each in its turn, and returns their number. The names are valid until the next
- * outcomes_prune() or outcomes_judge(). */
-size_t outcomes_choose_rechecks(struct outcomes *o, outcomes_node_fn *is_own, void *arg,
-	const char *ret[OUTCOMES_RECHECK_MAX]);
+/* Forgets the nodes that the member no longer has. */
+void outcomes_prune(struct outcomes *o, outcomes_node_fn *is_own, void *arg);
 
 /* ---- across a restart of the agent ---- */
 

@@ -334,19 +334,12 @@ void decide_hook_backlog(const struct facts *f, enum finding_id id, struct findi
 void decide_nodes_failing(const struct facts *f, enum finding_id id, struct findings *list)
 {
 	const struct dependencies *d = &f->depends;
-	CLEANUP(freep) char *node = NULL;
 	struct finding *finding;
 
 	if (!d->failing_node)
 		return;
 	finding = findings_add_named(list, id, f->name, 0, NULL, d->failing_node);
 	finding_set_quote(finding, ": %s", d->failing_error ? d->failing_error : "");
-	if (!d->failing_node_moved)
-		return;
-	node = findings_quote(d->failing_node);
-	finding_set_local_remedy(finding,
-		"Its nodes have moved. After the repair, on %s: collective on --here nodepower %s",
-		f->name, node);
 }
 
 void decide_hardware(const struct facts *f, enum finding_id id, struct findings *list)

@@ -187,7 +187,6 @@ static void watch_outcomes(const struct outcome_report *outcomes, struct gather 
 	if (nodes->failing) {
 		d->failing_node = nodes->node;
 		d->failing_error = nodes->error;
-		d->failing_node_moved = outcomes->example_moved;
 	}
 	if (nodes->consoles_down)
 		d->consoles_down = gather_keep(

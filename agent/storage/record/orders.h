@@ -13,7 +13,7 @@
  *     outages/<member> prefer others; "failed": move its nodes {"at","reason","failed","starting"}
  *
  * While another member has an outage, one that has no program at all says so with that key: {"no_program"}.
- * One whose nodes, consoles or remote commands fail adds "failing" to that, so that older leaders don't take it for an outage.
+ * One whose consoles or remote commands fail adds "failing" to that, so that older leaders don't take it for an outage.
  *
  * member/watch_dispatch.h passes the keys of etcd to it. A pause or drain with an invalid value is
  * in force all the same, without a reason, because somebody wanted to stop something. A rebalance

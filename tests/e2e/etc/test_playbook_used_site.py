@@ -102,7 +102,6 @@ def test_the_playbook_reboots_all_servers_without_force(room, ansible):
     mgt1.type("nodeattrib n2 collective.manager=mgt3 collective.managercandidates=mgt1,mgt3; nodedeploy n1 -n el -p")
     installing[0].begin(mgt2)
     installing[0].enter("post")
-    wait_said(mgt1, "status", "most nodes that mgt1 has recently tried are failing")
     for server in room.servers.values():
         server.run("touch", "/run/reboot-required")
     text = play(ansible, room, "[collective]\nmgt3\nmgt2\nmgt1\n", boot, on_output=on_output)

@@ -12,14 +12,13 @@ from harness.base.wait import holds_for, wait_until
 from harness.confluent.real import BMC_PASSWORD
 from harness.etcd.hosting import LONG_TTL
 from harness.faults import results, shipped
-from harness.member.findings import findings, wait_finding, wait_no_finding
-from harness.member.wire import Session
+from harness.member.findings import PROMPTLY, findings, wait_finding, wait_no_finding
 
 pytestmark = pytest.mark.needs("root")
 
 DELAY = 6  # hardware.delay
 RESTART_DELAY = 20  # the same where confluent is restarted: it is killed if its start takes longer
-RECHECK = 60  # seconds in which a warning has to end after the BMCs have returned
+RECHECK = 60  # seconds in which a warning has to end after its cause
 
 
 def managed(site, server):
@@ -37,6 +36,13 @@ def metrics(server):
     return get(server, "/metrics")
 
 
+def start_with_metrics(new_site, **arguments):
+    """Returns when each agent has seen its consoles connected."""
+    site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"}, **arguments)
+    wait_until(lambda: all("collective_consoles 2" in metrics(one) for one in site.servers), "all to know their consoles")
+    return site
+
+
 def restart_until_ok(site, *servers):
     for server in servers:
         results.restart_confluent(server)
@@ -50,44 +56,41 @@ def restart_until_ok(site, *servers):
 @pytest.mark.confluent
 @pytest.mark.essential
 @pytest.mark.takes(40)
-def test_a_member_without_its_bmcs_is_reported_keeps_its_nodes_and_gets_no_more(new_site):
-    site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"}, hardware={"delay": DELAY})
+def test_nodes_that_have_stopped_working_are_reported_until_they_leave(new_site):
+    site = start_with_metrics(new_site, hardware={"delay": DELAY})
     mgt1, mgt2, mgt3 = site.servers
     with results.without_bmcs(site, mgt2):
         errors = results.power_errors(mgt1)
         assert sorted(errors) == ["n2", "n5"]
         finding = wait_finding(mgt3.agent, "nodes_failing", "mgt2")
         assert finding["text"] == f"most nodes that mgt2 has recently tried are failing, such as n2: {errors['n2']}"
-        assert "collective on --here nodepower n2" in finding["remedy"] and "collective drain mgt2" in finding["remedy"]
+        assert "nodepower n2" in finding["remedy"]
         assert {"collective_bmcs_tried 2", "collective_bmcs_failed 2"} <= metrics(mgt2)
-        holds_for(lambda: managed(site, mgt2) == ["n2", "n5"], DELAY + 2, "mgt2 keeps its nodes")
-        site.run("nodeattrib n3 collective.managercandidates=mgt2,mgt3")
         numbers = wait_finding(mgt1.agent, "requests_failed", "mgt2")
         assert (numbers["level"], numbers["text"]) == ("notice", "mgt2: 2 of 2 recently tried BMCs failed: n[2,5]")
-        advice = mgt1.agent.collective("status", "--can-stop", "mgt3")
-        assert advice.rc == 0 and "mgt2 gets 1 node, although" in advice.err and numbers["text"] in advice.err, advice
-        site.run("nodeattrib n3 -c collective.managercandidates")
-        assert mgt1.agent.collective("drain", "mgt3").rc == 0
-        assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=EVENTUALLY)
-    wait_until(lambda: not site.etcd.list(site.key("outages/")), "mgt2 to take nodes again")
+        holds_for(lambda: managed(site, mgt2) == ["n2", "n5"], DELAY + 2, "an estimate moves no node")
+        assert not site.etcd.list(site.key("outages/"))
+        assert mgt1.agent.collective("drain", "mgt2").rc == 0
+        for finding in ("nodes_failing", "requests_failed"):
+            wait_no_finding(mgt1.agent, finding)
 
 
 @pytest.mark.confluent
-@pytest.mark.takes(40)
-def test_nodes_that_a_member_has_given_back_do_not_hide_that_it_loses_its_bmcs(new_site):
+@pytest.mark.takes(90)
+def test_dark_nodes_that_a_member_gets_are_named_without_a_warning_until_they_leave(new_site):
     site = results.start(new_site, ttl=LONG_TTL)
-    mgt1, mgt2, _ = site.servers
-    for manager in ("mgt2", "mgt3"):
-        site.run(f"nodeattrib n3,n6 collective.manager={manager}")
-        site.serving()
-        assert results.power_errors(mgt1) == {}
+    mgt1, mgt2, mgt3 = site.servers
     with results.without_bmcs(site, mgt2):
-        assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
-        wait_finding(mgt1.agent, "nodes_failing", "mgt2")
-        wait_until(lambda: site.etcd.list(site.key("outages/")), "mgt2 to avoid nodes")
-        assert mgt1.agent.collective("drain", "mgt3").rc == 0
-        assert managed(site, mgt1) == ["n1", "n3", "n4", "n6"]
+        site.run("nodeattrib n1,n3,n4,n6 collective.manager=mgt2")
+        site.run("nodeattrib n2,n5 collective.manager=mgt3")
+        site.serving()
+        assert sorted(results.power_errors(mgt1)) == ["n1", "n3", "n4", "n6"]
+        wait_until(lambda: ": 4 of 4 consoles" in wait_finding(mgt3.agent, "consoles_down", "mgt2", EVENTUALLY)["text"],
+                   "all its consoles to be down")
+        assert findings(mgt2.agent, "nodes_failing") == []
+        site.run("nodeattrib n1,n3 collective.manager=mgt1")
+        wait_until(lambda: wait_finding(mgt3.agent, "consoles_down", "mgt2")["text"].endswith(": n[4,6]"),
+                   "it to name only the nodes that mgt2 still has", deadline=PROMPTLY)
 
 
 @pytest.mark.confluent
@@ -104,28 +107,12 @@ def test_nodes_avoid_a_member_that_could_not_open_their_consoles(new_site):
 
 
 @pytest.mark.confluent
-@pytest.mark.takes(40)
-def test_after_the_advised_drain_the_remedy_says_how_to_test_the_repair(new_site):
-    site = results.start(new_site, ttl=LONG_TTL)
-    mgt1, mgt2, _ = site.servers
-    with results.without_bmcs(site, mgt2):
-        assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
-        wait_finding(mgt1.agent, "nodes_failing", "mgt2")
-        assert mgt1.agent.collective("drain", "mgt2").rc == 0
-    remedy = "Its nodes have moved. After the repair, on mgt2: collective on --here nodepower n2"
-    wait_until(lambda: wait_finding(mgt1.agent, "nodes_failing", "mgt2")["remedy"] == remedy, "that remedy")
-    here = mgt2.agent.collective("on", "--here", "printenv", "CONFLUENT_HOST").out.strip()
-    with Session(here, EVENTUALLY) as session:
-        assert "error" not in str(session.ask("retrieve", "/noderange/n2/power/state"))
-    wait_no_finding(mgt1.agent, "nodes_failing")
-
-
-@pytest.mark.confluent
 @pytest.mark.takes(70)
-def test_failures_outlast_the_agent_and_end_when_the_bmcs_answer_or_the_nodes_are_removed(new_site):
+def test_failures_outlast_the_agent_and_end_with_a_new_login_or_the_nodes(new_site):
     site = results.start(new_site, ttl=LONG_TTL)
     mgt1, mgt2, mgt3 = site.servers
     site.run("nodeattrib n2,n5 console.logging=none")
+    assert results.power_errors(mgt1) == {}
     with results.without_bmcs(site, mgt2), results.without_bmcs(site, mgt3):
         assert sorted(results.power_errors(mgt1)) == ["n2", "n3", "n5", "n6"]
         before = wait_finding(mgt1.agent, "nodes_failing", "mgt2")["text"]
@@ -137,28 +124,8 @@ def test_failures_outlast_the_agent_and_end_when_the_bmcs_answer_or_the_nodes_ar
         # The finding must not last until its failures expire.
         wait_until(lambda: not findings(mgt3.agent, "nodes_failing", "mgt3"), "it to end with the nodes", deadline=30)
         assert findings(mgt3.agent, "requests_failed", "mgt3") == []
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=RECHECK)
-
-
-@pytest.mark.confluent
-@pytest.mark.real_confluent
-@pytest.mark.takes(120)
-def test_bmcs_that_start_after_confluent_do_not_hold_up_the_start(new_site):
-    site = results.start(new_site)
-    mgt1, mgt2, _ = site.servers
-    # With so many nodes, confluent waits at least two minutes before it tries a console again.
-    site.run("nodedefine spare1-spare2400 console.logging=none")
-    # A confluent that is still taking in the new nodes may be too busy to hear a BMC that answers.
-    site.serving()
-    mgt2.process("confluent").kill()
-    with results.without_bmcs(site, mgt2):
-        killed = max(path.stat().st_mtime for path in (mgt2.logs / "consoles").iterdir())
-        wait_until(lambda: time.time() > killed + 1, "the next second of the logs")
-        mgt2.start("confluent")
-        wait_finding(mgt1.agent, "consoles_down", "mgt2", deadline=EVENTUALLY)
-        assert sorted(results.power_errors(mgt1)) == ["n2", "n5"]
-        wait_finding(mgt1.agent, "requests_failed", "mgt2")
-    wait_no_finding(mgt1.agent, "nodes_failing", deadline=RECHECK)
+        site.run("nodeattrib n2,n5 secret.hardwaremanagementpassword=another")
+        wait_no_finding(mgt1.agent, "nodes_failing")
 
 
 @pytest.mark.confluent
@@ -187,7 +154,7 @@ def test_a_wrong_password_is_reported_across_restarts_until_it_is_corrected(new_
 @pytest.mark.real_confluent
 @pytest.mark.takes(90)
 def test_a_dead_resolver_is_reported_in_confluents_words(new_site):
-    site = results.start(new_site)
+    site = start_with_metrics(new_site)
     mgt1, mgt2, _ = site.servers
     mgt2.system.names.close()
     site.run("nodeattrib n2,n5 custom.bmc={node}-bmc")
@@ -201,10 +168,9 @@ def test_a_dead_resolver_is_reported_in_confluents_words(new_site):
 @pytest.mark.confluent
 @pytest.mark.takes(70)
 def test_consoles_alone_show_it_also_after_a_restart_of_confluent(new_site):
-    site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"})
+    site = start_with_metrics(new_site)
     mgt1, mgt2, mgt3 = site.servers
     # A console whose log is removed stays connected.
-    wait_until(lambda: "collective_consoles 2" in metrics(mgt1), "mgt1 to know its consoles")
     for path in (mgt1.logs / "consoles").iterdir():
         path.unlink()
     mgt3.process("confluent").kill()

@@ -17,6 +17,7 @@ from ..confluent.real import BMC_PASSWORD, BMC_USER
 from ..network.bmc_network import BmcNetwork
 from ..network.networks import Namespaces
 from ..releases import released
+from .results import power_errors
 
 LOCALHOST = "127.0.0.1 localhost\n"
 
@@ -70,6 +71,11 @@ class BmcSite:
         """{node: revision}: unlike the values, these also show a node that has moved and come back."""
         return {key.key.split("/")[-2]: key.mod_revision for key in self.etcd.list(self.key("nodes/"))
                 if key.key.endswith("/collective.manager")}
+
+    def power_errors(self, server, groups):
+        """Runs `nodepower` for these racks there, and returns {node: error}."""
+        nodes = [node for rack in self.racks if rack.name in groups.split(",") for node in rack.nodes]
+        return power_errors(server, nodes)
 
     @contextlib.contextmanager
     def lost_route(self, server):

@@ -46,10 +46,10 @@ def start(make_site, versions=VERSIONS, ttl=shipped.TTL, **arguments):
     return site
 
 
-def power_errors(server):
-    """Runs `nodepower compute` there, and returns {node: error}."""
-    errors = dict.fromkeys(NODES, "no answer")
-    for frame in server.agent.request("retrieve", "/noderange/compute/power/state", None, 120):
+def power_errors(server, nodes=NODES):
+    """Runs `nodepower` there, and returns {node: error}."""
+    errors = dict.fromkeys(nodes, "no answer")
+    for frame in server.agent.request("retrieve", f"/noderange/{','.join(nodes)}/power/state", None, 120):
         errors |= {node: answer.get("error") for node, answer in frame.get("databynode", {}).items()}
     return {node: error for node, error in errors.items() if error}
 

@@ -26,7 +26,7 @@ static void request(int first, int last, const char *error)
 	for (int i = first; i <= last; i++) {
 		CLEANUP(freep) char *node = xasprintf("n%d", i);
 
-		outcomes_note_request(outcomes, node, error, now);
+		outcomes_note_request(outcomes, node, error, 7, now);
 	}
 }
 
@@ -37,6 +37,20 @@ static void consoles(int first, int last, enum outcome_console console)
 
 		outcomes_note_console(outcomes, node, console, now);
 	}
+}
+
+static void lose_consoles(int first, int last)
+{
+	consoles(first, last, OUTCOME_CONSOLE_DOWN);
+	now += OUTCOMES_CONNECT;
+	consoles(first, last, OUTCOME_CONSOLE_DOWN);
+}
+
+/* These nodes have worked once, and have no outcome at present. */
+static void worked(int first, int last)
+{
+	consoles(first, last, OUTCOME_CONSOLE_CONNECTED);
+	consoles(first, last, OUTCOME_NO_CONSOLE);
 }
 
 static bool is_failing(void)
@@ -72,6 +86,7 @@ END_TEST
 
 START_TEST(open_consoles_excuse_a_dead_chassis_but_no_dead_resolver)
 {
+	worked(1, 12);
 	consoles(1, 12, OUTCOME_CONSOLE_DOWN);
 	consoles(13, 100, OUTCOME_CONSOLE_CONNECTED);
 	request(1, 12, "timeout");
@@ -83,7 +98,7 @@ END_TEST
 
 START_TEST(consoles_get_time_to_connect)
 {
-	consoles(1, 500, OUTCOME_CONSOLE_CONNECTED);
+	consoles(1, 1500, OUTCOME_CONSOLE_CONNECTED);
 	consoles(501, 1500, OUTCOME_CONSOLE_DOWN);
 	now += OUTCOMES_CONNECT;
 	ck_assert(!is_failing());
@@ -97,6 +112,7 @@ END_TEST
 
 START_TEST(it_ends_with_a_request_a_console_or_time)
 {
+	worked(1, 10);
 	consoles(1, 10, OUTCOME_CONSOLE_DOWN);
 	request(1, 10, "timeout");
 	now += OUTCOMES_WINDOW - 1;
@@ -116,6 +132,7 @@ START_TEST(a_login_that_may_be_older_than_the_failure_does_not_end_it)
 {
 	const bool polled_between = _i;
 
+	worked(1, 2);
 	consoles(1, 2, OUTCOME_CONSOLE_DOWN);
 	now += USEC_PER_SEC;
 	request(1, 2, "Temporary failure in name resolution");
@@ -158,7 +175,7 @@ END_TEST
 
 START_TEST(the_example_stays_while_it_holds)
 {
-	consoles(1, 10, OUTCOME_NO_CONSOLE);
+	worked(1, 10);
 	request(3, 10, "timeout");
 	ck_assert(is_failing());
 	request(1, 2, "bad credentials");
@@ -176,29 +193,6 @@ static bool is_up_to(const char *node, void *arg)
 	return strtol(node + 1, NULL, 10) <= *(int *)arg;
 }
 
-static bool always(const char *node UNUSED, void *arg UNUSED)
-{
-	return true;
-}
-
-/* Returns the number of nodes. */
-static size_t recheck(const char *error)
-{
-	const char *nodes[OUTCOMES_RECHECK_MAX];
-	const size_t n = outcomes_choose_rechecks(outcomes, always, NULL, nodes);
-
-	for (size_t i = 0; i < n; i++)
-		outcomes_note_recheck(outcomes, nodes[i], error, now);
-	return n;
-}
-
-static void lose_consoles(int first, int last)
-{
-	consoles(first, last, OUTCOME_CONSOLE_DOWN);
-	now += OUTCOMES_CONNECT;
-	consoles(first, last, OUTCOME_CONSOLE_DOWN);
-}
-
 static void restart(void)
 {
 	CLEANUP(buf_done) struct buf text = BUF_INIT(1 << 20);
@@ -213,92 +207,98 @@ static void restart(void)
 	ck_assert(outcomes_digest(outcomes) == digest);
 }
 
-START_TEST(it_ends_with_the_nodes)
+START_TEST(nodes_that_have_left_are_forgotten)
 {
 	int last = 2;
 
+	request(1, 20, NULL);
 	lose_consoles(3, 20);
-	request(1, 2, NULL);
 	request(3, 20, "timeout");
-	outcomes_prune(outcomes, always, is_up_to, &last);
-	ck_assert_msg(is_failing(), "nodes that have moved away still count");
-	outcomes_prune(outcomes, is_up_to, always, &last);
+	ck_assert(is_failing());
+	outcomes_prune(outcomes, is_up_to, &last);
 	ck_assert(!is_failing() && verdict.requested == 2 && !verdict.failed && !verdict.consoles);
+	ck_assert_str_eq(verdict.down_nodes, "");
 }
 END_TEST
 
-START_TEST(former_nodes_that_worked_hide_nothing)
+START_TEST(a_dark_rack_that_arrives_is_named_but_fails_no_member)
 {
-	int last = 300;
+	int last = 2;
 
-	consoles(1, 1300, OUTCOME_CONSOLE_CONNECTED);
-	request(1, 1300, NULL);
+	request(1, 20, NULL);
+	outcomes_prune(outcomes, is_up_to, &last);
+	lose_consoles(3, 20);
+	request(3, 20, "timeout");
 	if (_i)
-		lose_consoles(1, last);
-	request(1, last, "timeout");
-	outcomes_prune(outcomes, always, always, NULL);
+		restart();
 	ck_assert(!is_failing());
-	outcomes_prune(outcomes, always, is_up_to, &last);
+	ck_assert_str_eq(verdict.down_nodes, "n[3:20]");
+	ck_assert_str_eq(verdict.failed_nodes, "n[3:20]");
+}
+END_TEST
+
+START_TEST(the_example_is_a_node_that_has_worked)
+{
+	request(1, 1, "timeout");
+	worked(2, 4);
+	lose_consoles(2, 4);
 	ck_assert(is_failing());
+	ck_assert_str_eq(verdict.node, "n2");
 }
 END_TEST
 
-START_TEST(a_few_dead_nodes_do_not_fail_a_drained_member)
+START_TEST(the_return_of_a_network_ends_only_earlier_failures)
 {
-	int last = 0;
+	const bool earlier = _i;
+	usec_t at = now;
 
-	request(1, 100, NULL);
-	request(1, 12, "timeout");
-	outcomes_prune(outcomes, always, is_up_to, &last);
-	ck_assert(!is_failing());
-}
-END_TEST
-
-START_TEST(a_few_are_rechecked_until_one_answers)
-{
-	request(1, 400, "timeout");
-	ck_assert_uint_eq(recheck("timeout"), OUTCOMES_RECHECK_FEW);
-	ck_assert_uint_eq(recheck(NULL), OUTCOMES_RECHECK_FEW);
-	ck_assert(is_failing());
-	ck_assert_uint_eq(recheck(NULL), OUTCOMES_RECHECK_MAX);
-	ck_assert(!is_failing() && verdict.requested == 400);
-}
-END_TEST
-
-START_TEST(rechecks_take_turns_and_prolong_nothing)
-{
-	request(1, 10, "timeout");
-	now += OUTCOMES_WINDOW - 1;
-	ck_assert_uint_eq(recheck("timeout"), 8);
-	ck_assert_uint_eq(recheck("timeout"), 2);
-	ck_assert_uint_eq(recheck("timeout"), 8);
+	worked(1, 2);
 	now++;
-	ck_assert(!is_failing());
-}
-END_TEST
-
-START_TEST(a_refused_login_is_not_repeated)
-{
-	request(1, 2, "Bad Credentials");
-	outcomes_set_refused(outcomes, "n1", 7);
-	outcomes_set_refused(outcomes, "n2", 7);
-	restart();
-	ck_assert_uint_eq(recheck(NULL), 0);
-	outcomes_set_refused(outcomes, "n1", 0);
-	ck_assert_uint_eq(recheck(NULL), 1);
+	lose_consoles(1, 2);
+	request(1, 2, "timeout");
+	if (earlier)
+		at = ++now;
+	outcomes_note_return(outcomes, "n1", at);
+	outcomes_note_return(outcomes, "n2", at);
+	ck_assert(is_failing() != earlier && verdict.consoles_down == 2);
+	now += OUTCOMES_WINDOW;
+	consoles(1, 2, OUTCOME_CONSOLE_DOWN);
+	outcomes_note_return(outcomes, "n1", at);
+	outcomes_note_return(outcomes, "n2", at);
+	ck_assert_msg(is_failing(), "the consoles have had their time");
 }
 END_TEST
 
 START_TEST(a_bmc_that_answers_gives_its_console_time_once)
 {
 	lose_consoles(1, 4);
-	ck_assert_uint_eq(recheck(NULL), 4);
-	ck_assert(!is_failing() && verdict.consoles_down == 4 && verdict.requested == 0);
+	request(1, 4, NULL);
+	ck_assert(!is_failing() && verdict.consoles_down == 4);
 	now += OUTCOMES_WINDOW;
 	consoles(1, 4, OUTCOME_CONSOLE_DOWN);
 	request(1, 4, NULL);
 	ck_assert(is_failing());
-	ck_assert_uint_eq(recheck(NULL), 0);
+}
+END_TEST
+
+START_TEST(a_failure_keeps_its_login)
+{
+	request(1, 1, "Bad Credentials");
+	request(2, 2, NULL);
+	restart();
+	ck_assert_uint_eq(outcomes_failed_login(outcomes, "n1"), 7);
+	ck_assert_uint_eq(outcomes_failed_login(outcomes, "n2"), 0);
+	outcomes_forget_request(outcomes, "n1");
+	ck_assert(!is_failing() && !verdict.failed && !outcomes_failed_login(outcomes, "n1"));
+}
+END_TEST
+
+START_TEST(the_verdict_of_release_0_9_0_stands)
+{
+	char text[] = " 1 1 0 0 0 0 0 0 0\tn1\ttimeout\n 0 0 0 1 0 0 0 0 0\tn2\t\n";
+
+	outcomes_parse(outcomes, text, 0, now);
+	ck_assert(is_failing() && verdict.failed == 1 && verdict.consoles_down == 1);
 }
 END_TEST
 
@@ -307,8 +307,8 @@ START_TEST(the_verdict_outlasts_a_restart)
 	const bool failing = _i;
 	struct outcome_login *login;
 	enum outcome_console console;
-	int last = 0;
 
+	worked(1, 10);
 	consoles(11, failing ? 12 : 30, OUTCOME_CONSOLE_CONNECTED);
 	lose_consoles(1, 10);
 	request(1, 1, "Bad\tCredentials");
@@ -321,8 +321,6 @@ START_TEST(the_verdict_outlasts_a_restart)
 	login = outcomes_login(outcomes, "n1");
 	outcome_login_note(login, 2, 200);
 	ck_assert_msg(login->changed_after == 100, "a change in between is noticed");
-	outcomes_prune(outcomes, always, is_up_to, &last);
-	ck_assert_msg(!is_failing(), "the nodes have moved away in between");
 }
 END_TEST
 
@@ -341,13 +339,13 @@ static Suite *make_suite(void)
 	tcase_add_test(t, a_few_dead_nodes_are_named);
 	tcase_add_test(t, a_new_login_is_dated_between_two_visits);
 	tcase_add_test(t, the_example_stays_while_it_holds);
-	tcase_add_test(t, it_ends_with_the_nodes);
-	tcase_add_loop_test(t, former_nodes_that_worked_hide_nothing, 0, 2);
-	tcase_add_test(t, a_few_dead_nodes_do_not_fail_a_drained_member);
-	tcase_add_test(t, a_few_are_rechecked_until_one_answers);
-	tcase_add_test(t, rechecks_take_turns_and_prolong_nothing);
-	tcase_add_test(t, a_refused_login_is_not_repeated);
+	tcase_add_test(t, nodes_that_have_left_are_forgotten);
+	tcase_add_loop_test(t, a_dark_rack_that_arrives_is_named_but_fails_no_member, 0, 2);
+	tcase_add_test(t, the_example_is_a_node_that_has_worked);
+	tcase_add_loop_test(t, the_return_of_a_network_ends_only_earlier_failures, 0, 2);
 	tcase_add_test(t, a_bmc_that_answers_gives_its_console_time_once);
+	tcase_add_test(t, a_failure_keeps_its_login);
+	tcase_add_test(t, the_verdict_of_release_0_9_0_stands);
 	tcase_add_loop_test(t, the_verdict_outlasts_a_restart, 0, 2);
 	suite_add_tcase(s, t);
 	return s;
