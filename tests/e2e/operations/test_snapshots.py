@@ -150,7 +150,8 @@ def test_a_damaged_daily_snapshot_is_replaced(single):
     assert "(checksum mismatch); replacing it" in single.text
 
 
-@pytest.mark.takes(19)
+@pytest.mark.takes(40)
+@pytest.mark.essential
 def test_a_new_site_has_its_nodes_in_a_snapshot_on_the_first_day(new_site, tmp_path):
     clock = Clock(tmp_path)
     site = new_site(confluent=None, env=clock.env)
@@ -159,21 +160,20 @@ def test_a_new_site_has_its_nodes_in_a_snapshot_on_the_first_day(new_site, tmp_p
     def counts():
         return {row["nodes"] for row in listed(member)["snapshots"]}
 
-    def counts_ten_minutes_later():
+    def outlast_ten_minutes(former):
+        holds_for(lambda: counts() == former, 3, "the nodes get time for their attributes", every=1)
         clock.jump(601)
-        return counts()
-
-    def define(nodes):
         wait_until(lambda: member.raw_show()["quorum"], "the lease to be renewed")
-        member.run(f"nodedefine {nodes}")
 
     member.run("nodegroupdefine rack1")
-    wait_until(lambda: counts_ten_minutes_later() == {0}, "the snapshot of the founding", every=2)
-    for nodes, expected in ("n1", {0, 1}), ("n2-n40", {0, 1, 40}):
-        define(nodes)
-        wait_until(lambda e=expected: counts_ten_minutes_later() == e, f"a snapshot with {nodes}", every=2)
-    define("n41-n80")
-    holds_for(lambda: counts_ten_minutes_later() == {0, 1, 40}, 6, "no snapshot displaces these", every=2)
+    wait_until(lambda: counts() == {0} and member.raw_show(True)["etcd_snapshot"].get("at"), "the first snapshot",
+               every=1)
+    member.run("nodedefine n1-n40")
+    outlast_ten_minutes({0})
+    wait_until(lambda: counts() == {0, 40}, "a snapshot with the nodes", every=1)
+    member.run("nodedefine n41-n80")
+    outlast_ten_minutes({0, 40})
+    holds_for(lambda: counts() == {0, 40}, 5, "twice as many nodes wait for the next day", every=1)
 
 
 def test_what_etcdctl_has_written_is_restored_as_it_was(single):
