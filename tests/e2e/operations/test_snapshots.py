@@ -161,7 +161,7 @@ def test_a_new_site_has_its_nodes_in_a_snapshot_on_the_first_day(new_site, tmp_p
         return {row["nodes"] for row in listed(member)["snapshots"]}
 
     def outlast_ten_minutes(former):
-        holds_for(lambda: counts() == former, 3, "the nodes get time for their attributes", every=1)
+        holds_for(lambda: counts() == former, 7, "the nodes get time for their attributes", every=1)
         clock.jump(601)
         wait_until(lambda: member.raw_show()["quorum"], "the lease to be renewed")
 
@@ -173,7 +173,7 @@ def test_a_new_site_has_its_nodes_in_a_snapshot_on_the_first_day(new_site, tmp_p
     wait_until(lambda: counts() == {0, 40}, "a snapshot with the nodes", every=1)
     member.run("nodedefine n41-n80")
     outlast_ten_minutes({0, 40})
-    holds_for(lambda: counts() == {0, 40}, 5, "twice as many nodes wait for the next day", every=1)
+    holds_for(lambda: counts() == {0, 40}, 7, "twice as many nodes wait for the next day", every=1)
 
 
 def test_what_etcdctl_has_written_is_restored_as_it_was(single):
