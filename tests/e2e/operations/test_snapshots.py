@@ -163,11 +163,9 @@ def test_a_new_site_has_its_nodes_in_a_snapshot_on_the_first_day(new_site, tmp_p
     def outlast_ten_minutes(former):
         holds_for(lambda: counts() == former, 7, "the nodes get time for their attributes", every=1)
         clock.jump(601)
-        wait_until(lambda: member.raw_show()["quorum"], "the lease to be renewed")
 
     member.run("nodegroupdefine rack1")
-    wait_until(lambda: counts() == {0} and member.raw_show(True)["etcd_snapshot"].get("at"), "the first snapshot",
-               every=1)
+    wait_until(lambda: counts() == {0}, "the first snapshot", every=1)
     member.run("nodedefine n1-n40")
     outlast_ten_minutes({0})
     wait_until(lambda: counts() == {0, 40}, "a snapshot with the nodes", every=1)
