@@ -1,6 +1,8 @@
 #include "config.h"
 #include "plan/backup_deployment.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -10,26 +12,93 @@
 #include "plan/backup_object.h"
 #include "plan/comeback.h"
 
+/* The rest of the state only describes the progress of an installer. */
+#define DECIDED (COMEBACK_DECISIVE + 2)
+
+struct decision {
+	const char *attribute;
+	char *wanted;	  /* the value that is to be in effect */
+	char *expression; /* that gave this value in the backup, and is not tried yet; NULL: none */
+	bool held;	  /* the former value does not come back */
+	bool overridden;  /* the object has got `wanted` as its own value */
+};
+
 struct deciding {
 	const struct backup *backup;
 	const struct backup_options *options;
 	const struct db *db;
 	struct backup_object *object;
 	bool node, exists, report;
-	uint32_t number;
+	char index[24]; /* the node's number in the backup; "": it gets another one */
+	/* former: if all of the backup came back. after: with what is decided so far. */
+	struct preview present, former, after;
 	struct comeback comeback;
-	char *profile, *armed; /* the former values that are held back; NULL: none */
+	struct decision decisions[DECIDED]; /* the pending profile is the first */
+	char *profile, *armed;		    /* the former values that are held back; NULL: none */
 };
 
 /* ---- values ---- */
 
-enum moment {
-	PRESENT,
-	FORMER, /* if the whole state of the backup came back */
-	AFTER,	/* with what is decided so far */
-};
+/* As preview_edit_fn, for an object of the backup. NULL: the restore does not write it. */
+static bool object_edit(const struct backup *backup, const struct backup_object *object, bool node,
+	const char *attribute, const char **ret)
+{
+	const struct backup_value *value = object ? backup_find_value(object, attribute) : NULL;
 
-static const struct backup_value *former_value(
+	*ret = value ? value->text : NULL;
+	if (value || !object)
+		return value && !value->keep;
+	if (!node && text_eq(attribute, "noderange")) {
+		*ret = "";
+		return true;
+	}
+	return backup_deletes(backup, object, node, attribute);
+}
+
+static bool restore_edit(
+	bool node, const char *name, const char *attribute, const char **ret, void *backup)
+{
+	return object_edit(backup, backup_find_written(backup, node, name), node, attribute, ret);
+}
+
+struct preview backup_node_after(const struct backup *backup, const struct db *db, const char *node)
+{
+	const struct backup_object *object = backup_find_written(backup, true, node);
+
+	return (struct preview){.db = db,
+		.name = node,
+		.edit = restore_edit,
+		.arg = (void *)backup,
+		.regroups = object != NULL,
+		.groups = object ? (const char *const *)object->groups.at : NULL,
+		.n_groups = object ? object->groups.n : 0};
+}
+
+/* Returns NULL if the restore does not write it, or if it is a group that is decided later. */
+static const struct backup_object *find_decided(
+	const struct deciding *d, bool node, const char *name)
+{
+	const struct backup_object *group;
+
+	if (node)
+		return d->object;
+	group = backup_find_written(d->backup, false, name);
+	return group && (d->node || group <= d->object) ? group : NULL;
+}
+
+static bool after_edit(
+	bool node, const char *name, const char *attribute, const char **ret, void *arg)
+{
+	const struct deciding *d = arg;
+
+	if (node && *d->index && text_eq(attribute, BACKUP_INDEX)) {
+		*ret = d->index;
+		return true;
+	}
+	return object_edit(d->backup, find_decided(d, node, name), node, attribute, ret);
+}
+
+static const struct backup_value *find_state(
 	const struct backup_object *object, const char *attribute)
 {
 	for (size_t i = 0; i < object->n_state; i++) {
@@ -39,119 +108,91 @@ static const struct backup_value *former_value(
 	return NULL;
 }
 
-/* Returns what the node or group has itself, as in etcd; NULL: nothing. All strings here are for secret_free(). */
-static char *own_text(const struct deciding *d, enum moment moment, bool node, const char *name,
-	const char *attribute)
+static bool former_edit(
+	bool node, const char *name, const char *attribute, const char **ret, void *arg)
 {
-	const struct backup_object *object =
-		moment == PRESENT ? NULL : backup_find_written(d->backup, node, name);
-	const struct backup_value *value = NULL;
-	struct db_value own;
-	uint32_t number;
+	const struct deciding *d = arg;
+	const struct backup_object *object = find_decided(d, node, name);
+	const struct backup_value *value;
 
-	if (object && moment == FORMER)
-		value = former_value(object, attribute);
-	else if (object)
-		value = backup_find_value(object, attribute);
-	if (value && !value->keep)
-		return xstrdup(value->text);
-	/* A configuration does not say that an object had no state. */
-	if (object && moment == FORMER && !value && !d->options->config && !object->partial)
-		return NULL;
-	if (!plan_find_object(d->db, node, name, &number) ||
-		!plan_own_value(d->db, node, number, attribute, &own))
-		return NULL;
-	return plan_raw_string(attribute, &own);
+	if (object && comeback_is_state(attribute)) {
+		value = find_state(object, attribute);
+		*ret = value ? value->text : NULL;
+		/* A configuration does not say that an object had no state. */
+		return value ? !value->keep : !d->options->config && !object->partial;
+	}
+	value = object ? backup_find_value(object, attribute) : NULL;
+	if (!value || !value->held)
+		return after_edit(node, name, attribute, ret, arg);
+	*ret = value->lacking ? NULL : value->text;
+	return true;
 }
 
-/* The same with "" for an empty token, which is encrypted like any secret, but arms nothing. */
-static char *own_value(const struct deciding *d, enum moment moment, bool node, const char *name,
-	const char *attribute)
+/* Returns the value in effect, for secret_free(). An empty token is encrypted like any secret, but is returned as "". */
+static char *value_in(const struct deciding *d, const struct preview *p, const char *attribute,
+	struct preview_origin *origin)
 {
-	char *text = own_text(d, moment, node, name, attribute);
-	CLEANUP(freep) char *key = NULL;
+	char *text = preview_text(p, attribute, origin);
 
-	if (!text || !text_eq(attribute, APIKEY_TOKEN))
+	if (*text && text_eq(attribute, APIKEY_TOKEN)) {
+		CLEANUP(freep)
+		char *key = xasprintf("%s%s/%s", origin->group ? KEY_GROUPS : KEY_NODES,
+			origin->group ? origin->group : p->name, attribute);
+
+		if (backup_is_empty_secret(d->backup, key, text))
+			*text = '\0';
+	}
+	if (*text || !text_eq(attribute, DEPLOYMENT_LOCK))
 		return text;
-	key = xasprintf("%s%s/%s", node ? KEY_NODES : KEY_GROUPS, name, attribute);
-	if (backup_is_empty_secret(d->backup, key, text))
-		*text = '\0';
-	return text;
+	free(text);
+	return xstrdup("unlocked");
 }
 
-/* Returns what the node inherits; NULL: nothing. */
-static char *inherited_value(const struct deciding *d, enum moment moment, const char *attribute)
-{
-	const struct plan_names *restored = &d->object->groups;
-	const uint32_t *present = NULL;
-	const size_t n =
-		moment == PRESENT ? db_node_groups(d->db, d->number, &present) : restored->n;
-
-	for (size_t i = 0; i < n; i++) {
-		const char *group = present ? db_group_name(d->db, present[i]) : restored->at[i];
-		char *text = own_value(d, moment, false, group, attribute);
-
-		if (text)
-			return text;
-	}
-	return own_value(d, moment, false, DB_EVERYTHING, attribute);
-}
-
-/* Returns the value in effect; "": none. */
-static char *value_at(const struct deciding *d, enum moment moment, const char *attribute)
-{
-	char *text = NULL;
-
-	if (moment != PRESENT || d->exists) {
-		text = own_value(d, moment, d->node, d->object->name, attribute);
-		if (!text && d->node)
-			text = inherited_value(d, moment, attribute);
-	}
-	if (text_eq(attribute, DEPLOYMENT_LOCK) && (!text || !*text)) {
-		free(text);
-		return xstrdup("unlocked");
-	}
-	return text ? text : xstrdup("");
-}
-
-/* ---- the facts for the rule ---- */
-
-static bool group_has_locked_node(const struct deciding *d)
-{
-	struct db_value lock;
-	uint32_t node;
-
-	bitset_foreach (node, db_group_members(d->db, d->number)) {
-		if (db_node_value(d->db, node, DEPLOYMENT_LOCK, &lock) &&
-			text_eq(lock.text, "locked"))
-			return true;
-	}
-	return false;
-}
-
-static bool is_locked(const struct deciding *d)
-{
-	CLEANUP(secret_freep) char *lock = value_at(d, PRESENT, DEPLOYMENT_LOCK);
-
-	return text_eq(lock, "locked") || (!d->node && d->exists && group_has_locked_node(d));
-}
+/* ---- the object itself ---- */
 
 /* The pending profile is decided first, so the arming is judged by the profile that will be pending. */
-static bool is_diskless(const struct deciding *d, const char *attribute)
+static bool is_diskless(const struct deciding *d, const char *attribute, const char *former)
 {
 	const bool pending = text_eq(attribute, DEPLOYMENT_PENDING);
-	CLEANUP(secret_freep) char *profile = NULL;
+	const char *profile = pending ? former : d->decisions[0].wanted;
 
 	if (!d->options->is_diskless || (!pending && !text_eq(attribute, APIKEY_ARMED)))
 		return false;
-	profile = value_at(d, pending ? FORMER : AFTER, DEPLOYMENT_PENDING);
-	if (d->node || pending)
-		return d->options->is_diskless(profile, d->options->site);
-	return comeback_group_is_diskless(
-		d->db, d->object->name, profile, d->options->is_diskless, d->options->site);
+	/* A group's nodes may have profiles of their own. They are judged one by one. */
+	return (!d->node && !*profile) || d->options->is_diskless(profile, d->options->site);
 }
 
-/* ---- deciding ---- */
+static void report_held(const struct deciding *d, const char *attribute)
+{
+	if (d->report)
+		d->options->held(
+			d->node ? "node" : "group", d->object->name, attribute, d->options->arg);
+}
+
+static void decide_attribute(struct deciding *d, struct decision *decision)
+{
+	const char *attribute = decision->attribute;
+	const struct backup_value *own = find_state(d->object, attribute);
+	struct preview_origin origin;
+	CLEANUP(secret_freep) char *present = value_in(d, &d->present, attribute, &origin);
+	CLEANUP(secret_freep) char *former = value_in(d, &d->former, attribute, &origin);
+
+	d->comeback.diskless = is_diskless(d, attribute, former);
+	decision->held = comeback_objection(&d->comeback, attribute, present, former) != NULL;
+	if (!decision->held) {
+		decision->wanted = TAKE(former);
+		decision->expression = xstrdup_null(origin.expression);
+		if (own && !own->keep && d->comeback.way == COMEBACK_ALONE)
+			backup_set_value(d->object, own);
+		return;
+	}
+	decision->wanted = TAKE(present);
+	report_held(d, attribute);
+	if (text_eq(attribute, DEPLOYMENT_PENDING))
+		d->profile = TAKE(former);
+	else if (text_eq(attribute, APIKEY_ARMED))
+		d->armed = TAKE(former);
+}
 
 /* True: the object has to get `wanted` as its own value, because it would otherwise have `after`. */
 static bool needs_own_value(const char *attribute, const char *wanted, const char *after)
@@ -167,45 +208,108 @@ static bool needs_own_value(const char *attribute, const char *wanted, const cha
 	return !text_eq(wanted, after);
 }
 
-static void hold_back(struct deciding *d, const char *attribute, const char *former)
+/* True: it has given the object a value, on which the expression of another attribute may depend. */
+static bool enforce(struct deciding *d, struct decision *decision)
 {
-	if (!d->report)
-		return;
-	d->options->held(d->node ? "node" : "group", d->object->name, attribute, d->options->arg);
-	if (text_eq(attribute, DEPLOYMENT_PENDING))
-		d->profile = xstrdup(former);
-	if (text_eq(attribute, APIKEY_ARMED))
-		d->armed = xstrdup(former);
+	const char *attribute = decision->attribute;
+	struct preview_origin origin;
+	CLEANUP(secret_freep) char *after = value_in(d, &d->after, attribute, &origin);
+	CLEANUP(secret_freep) char *text = NULL;
+
+	if (decision->overridden || !needs_own_value(attribute, decision->wanted, after))
+		return false;
+	text = TAKE(decision->expression);
+	decision->overridden = !text;
+	if (!text)
+		text = preview_literal(attribute, decision->wanted);
+	backup_override(d->object, attribute, text_eq(attribute, APIKEY_TOKEN) ? "" : text);
+	return true;
 }
 
-static void decide_attribute(struct deciding *d, const char *attribute)
+static const struct decision *find_decision(const struct deciding *d, const char *attribute)
 {
-	CLEANUP(secret_freep) char *present = value_at(d, PRESENT, attribute);
-	CLEANUP(secret_freep) char *former = value_at(d, FORMER, attribute);
-	CLEANUP(secret_freep) char *after = NULL;
-	const struct backup_value *own = former_value(d->object, attribute);
-	const char *wanted = former;
-
-	d->comeback.diskless = is_diskless(d, attribute);
-	if (comeback_objection(&d->comeback, attribute, present, former)) {
-		hold_back(d, attribute, former);
-		wanted = present;
-	} else if (own && !own->keep && d->comeback.way == COMEBACK_ALONE) {
-		backup_set_value(d->object, own);
+	for (size_t i = 0; i < DECIDED; i++) {
+		if (text_eq(d->decisions[i].attribute, attribute))
+			return &d->decisions[i];
 	}
-	after = value_at(d, AFTER, attribute);
-	if (needs_own_value(attribute, wanted, after))
-		backup_override(
-			d->object, attribute, text_eq(attribute, APIKEY_TOKEN) ? "" : wanted);
+	return NULL;
 }
 
-static bool is_decided_alone(const char *attribute)
+static void decide_object(struct deciding *d)
+{
+	struct backup_object *object = d->object;
+	bool again = true;
+
+	for (size_t i = 0; i < COMEBACK_DECISIVE; i++)
+		d->decisions[i].attribute = comeback_decisive[i];
+	d->decisions[COMEBACK_DECISIVE].attribute = DEPLOYMENT_STAGED;
+	d->decisions[COMEBACK_DECISIVE + 1].attribute = DEPLOYMENT_PROFILE;
+	for (size_t i = 0; i < object->n_state && d->comeback.way == COMEBACK_ALONE; i++) {
+		if (!find_decision(d, object->state[i].name))
+			backup_set_value(object, &object->state[i]);
+	}
+	for (size_t i = 0; i < DECIDED; i++)
+		decide_attribute(d, &d->decisions[i]);
+	while (again) {
+		again = false;
+		for (size_t i = 0; i < DECIDED; i++)
+			again |= enforce(d, &d->decisions[i]);
+	}
+}
+
+/* ---- the nodes of a group ---- */
+
+/* The group's attribute stays as it is. */
+static void group_hold(struct deciding *d, const char *attribute)
+{
+	const struct backup_value *found = backup_find_value(d->object, attribute);
+	const struct decision *decision = find_decision(d, attribute);
+	struct backup_value *value;
+
+	if (!found)
+		backup_override(d->object, attribute, "");
+	value = (struct backup_value *)backup_find_value(d->object, attribute);
+	value->keep = value->held = true;
+	value->lacking = !found;
+	if (!decision || !decision->held)
+		report_held(d, attribute);
+}
+
+static bool gets_state_expression(const struct backup_object *object)
 {
 	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
-		if (text_eq(attribute, comeback_decisive[i]))
+		const struct backup_value *value = backup_find_value(object, comeback_decisive[i]);
+
+		if (value && strchr(value->text, '{'))
 			return true;
 	}
-	return text_eq(attribute, DEPLOYMENT_STAGED) || text_eq(attribute, DEPLOYMENT_PROFILE);
+	return false;
+}
+
+static void protect_nodes(struct deciding *d)
+{
+	const struct comeback_group group = {.edited = d->after,
+		.brings_expressions = d->object->state_expressions,
+		.way = COMEBACK_BACKUP,
+		.is_diskless = d->options->is_diskless,
+		.site = d->options->site};
+	char attribute[ATTRIBUTE_NAME_MAX + 1];
+
+	while (comeback_group_objection(&group, attribute))
+		group_hold(d, attribute);
+	d->object->state_expressions |= gets_state_expression(d->object);
+}
+
+/* ---- deciding ---- */
+
+static void deciding_done(struct deciding *d)
+{
+	for (size_t i = 0; i < DECIDED; i++) {
+		secret_free(d->decisions[i].wanted);
+		free(d->decisions[i].expression);
+	}
+	free(d->profile);
+	free(d->armed);
 }
 
 /* The group of all nodes always exists, but without nodes it describes no machine. */
@@ -218,33 +322,39 @@ static bool has_present_state(const struct deciding *d)
 void backup_decide_state(const struct backup *backup, const struct db *db,
 	struct backup_object *object, bool node, bool report)
 {
+	CLEANUP(deciding_done)
 	struct deciding d = {.backup = backup,
 		.options = backup_options(backup),
 		.db = db,
 		.object = object,
-		.node = node};
+		.node = node,
+		.present = {.db = db, .name = object->name, .group = !node}};
+	CLEANUP(freep) char *lock = NULL;
+	uint32_t number;
 
+	if (!node && object != backup_objects(backup, false)->at)
+		object->state_expressions = object[-1].state_expressions;
 	/* An import has a confluent's present state. A group with a noderange has no attributes. */
 	if (backup_mode(backup) == BACKUP_ADD || object->existing || object->dynamic)
 		return;
 	backup_set_state_apart(object);
+	if (node && object->index && object->fresh < 0 && !object->partial)
+		snprintf(d.index, sizeof(d.index), "%" PRId64, object->index);
+	d.after = node ? backup_node_after(backup, db, object->name) : d.present;
+	d.after.edit = after_edit;
+	d.after.arg = &d;
+	d.former = d.after;
+	d.former.edit = former_edit;
 	d.report = report && d.options->held;
-	d.exists = plan_find_object(db, node, object->name, &d.number);
+	d.exists = plan_find_object(db, node, object->name, &number);
+	lock = preview_text(&d.present, DEPLOYMENT_LOCK, NULL);
 	d.comeback.way = has_present_state(&d) ? COMEBACK_BACKUP : COMEBACK_ALONE;
-	d.comeback.locked = is_locked(&d);
-	for (size_t i = 0; i < COMEBACK_DECISIVE; i++)
-		decide_attribute(&d, comeback_decisive[i]);
-	decide_attribute(&d, DEPLOYMENT_STAGED);
-	decide_attribute(&d, DEPLOYMENT_PROFILE);
-	/* The rest only describes the progress of an installer. */
-	for (size_t i = 0; i < object->n_state && d.comeback.way == COMEBACK_ALONE; i++) {
-		if (!is_decided_alone(object->state[i].name))
-			backup_set_value(object, &object->state[i]);
-	}
+	d.comeback.locked = text_eq(lock, "locked");
+	decide_object(&d);
+	if (!node)
+		protect_nodes(&d);
 	/* nodeattrib refuses the whole line if one of its nodes is locked. */
-	if (node && !d.comeback.locked && (d.profile || d.armed))
+	if (d.report && node && !d.comeback.locked && (d.profile || d.armed))
 		comeback_hold(d.options->deployments, object->name, d.profile ? d.profile : "",
 			d.armed ? d.armed : "");
-	free(d.profile);
-	free(d.armed);
 }

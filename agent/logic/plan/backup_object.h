@@ -16,6 +16,8 @@ struct backup_value {
 	size_t len;
 	enum plan_protection protection;
 	bool keep;	/* an existing value stays; see BACKUP_KEEP */
+	bool held;	/* it is kept because it would change the deployment state of a node */
+	bool lacking;	/* it is held, and the backup would have deleted it */
 	bool respelled; /* the backup has another spelling of the name */
 };
 
@@ -26,6 +28,7 @@ struct backup_object {
 	struct backup_value *state; /* the deployment state of the backup, once it is set apart */
 	size_t n_state;
 	bool apart;
+	bool state_expressions; /* this group, or one before it, gets an expression as deployment state */
 	struct plan_names groups; /* of a node */
 	int64_t index;		  /* id.index; 0: none */
 	int64_t fresh;		  /* index of its new number, if it needs one */

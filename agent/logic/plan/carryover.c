@@ -1,9 +1,12 @@
 #include "config.h"
 #include "plan/carryover.h"
 
+#include <string.h>
+
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/db.h"
+#include "model/db_catalog.h"
 #include "model/deployment.h"
 #include "model/keys.h"
 #include "plan/comeback.h"
@@ -25,14 +28,18 @@ struct object {
 
 /* ---- values ---- */
 
-/* Returns the i-th attribute if it is deployment state; "": it is another one; NULL: there are no more. */
-static const char *state_at(size_t i)
+/* Returns the i-th attribute if it is deployment state, and in use; "": it is another one; NULL: there are no more. */
+static const char *state_at(const struct carryover *c, size_t i)
 {
 	const struct attribute *row = attribute_at(i);
 
 	if (!row)
 		return NULL;
-	return comeback_is_state(row->name) ? row->name : "";
+	if (!row->state || !comeback_is_state(row->name))
+		return "";
+	return db_uses_name(c->data, row->name) || (c->cache && db_uses_name(c->cache, row->name))
+		       ? row->name
+		       : "";
 }
 
 static struct db_value value_in(
@@ -52,44 +59,63 @@ static bool is_own(const struct db_value *value)
 	return value->kind != DB_UNSET && !value->inherited;
 }
 
-/* Returns the source's pending profile, evaluated for a node. The caller frees it. */
-static char *object_profile(const struct object *o)
+/* Returns the value in effect. The caller frees it. */
+static char *text_in(const struct db *db, const struct object *o, const char *attribute)
 {
-	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	const struct db_value value =
-		value_in(o->source, o->node, o->source_number, DEPLOYMENT_PENDING);
+	const struct preview p = {.db = db, .name = o->name, .group = !o->node};
 
-	if (o->node && db_node_text(o->source, o->source_number, &value, &text, NULL) == 0)
-		return xstrdup(buf_cstr(&text));
-	return xstrdup(value.text);
+	return preview_text(&p, attribute, NULL);
 }
 
 /* ---- the decision ---- */
 
+struct reading {
+	const struct db *db;
+	int64_t revision; /* the latest of the keys that were read */
+};
+
+/* Edits nothing. */
+static bool reading_on_key(
+	bool node, const char *object, const char *attribute, const char **ret UNUSED, void *arg)
+{
+	struct reading *reading = arg;
+	struct db_value value;
+	uint32_t number;
+
+	if (plan_find_object(reading->db, node, object, &number) &&
+		plan_own_value(reading->db, node, number, attribute, &value))
+		reading->revision = MAX(reading->revision, value.mod_revision);
+	return false;
+}
+
+/* The attributes that an expression refers to count, too. */
 static bool object_has_changed(const struct carryover *c, const struct object *o)
 {
-	struct db_value groups;
+	struct reading reading = {.db = c->data};
+	const struct preview p = {.db = c->data,
+		.name = o->name,
+		.group = !o->node,
+		.edit = reading_on_key,
+		.arg = &reading};
 	const char *attribute;
 
-	if (o->node && db_node_own(c->data, o->number, "groups", &groups) &&
-		groups.mod_revision > c->settled)
-		return true;
-	for (size_t i = 0; (attribute = state_at(i)); i++) {
-		if (*attribute &&
-			value_in(c->data, o->node, o->number, attribute).mod_revision > c->settled)
-			return true;
+	if (o->node)
+		free(preview_text(&p, "groups", NULL));
+	for (size_t i = 0; (attribute = state_at(c, i)); i++) {
+		if (*attribute)
+			free(preview_text(&p, attribute, NULL));
 	}
-	return false;
+	return reading.revision > c->settled;
 }
 
 static bool object_is_confirmed(const struct carryover *c, const struct object *o)
 {
 	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
 		const char *attribute = comeback_decisive[i];
-		const char *text = value_in(o->source, o->node, o->source_number, attribute).text;
+		CLEANUP(freep) char *text = text_in(o->source, o, attribute);
+		CLEANUP(freep) char *there = text_in(c->data, o, attribute);
 
-		if (comeback_objection(&o->alone, attribute, "", text) &&
-			!text_eq(text, value_in(c->data, o->node, o->number, attribute).text))
+		if (comeback_objection(&o->alone, attribute, "", text) && !text_eq(text, there))
 			return false;
 	}
 	return true;
@@ -112,140 +138,221 @@ static struct object object_of(const struct carryover *c, bool node, uint32_t nu
 		o.source = c->cache;
 		o.source_number = cached;
 	}
-	profile = object_profile(&o);
+	profile = text_in(o.source, &o, DEPLOYMENT_PENDING);
 	o.alone.diskless = *profile && c->is_diskless(profile, c->arg);
 	o.confirmed = o.known && c->trust == CARRYOVER_UNCONFIRMED && object_is_confirmed(c, &o);
 	return o;
 }
 
-/* Returns the value that is to be in effect. *ret_held: the source has one that does not come back. */
-static struct db_value object_value(
-	const struct carryover *c, const struct object *o, const char *attribute, bool *ret_held)
+/* Whose value is to be in effect. */
+enum choice {
+	FROM_DATA,
+	FROM_SOURCE,
+	HELD, /* none: the source has one that does not come back */
+};
+
+static enum choice object_choose(
+	const struct carryover *c, const struct object *o, const char *attribute)
 {
 	static const struct comeback undo = {.way = COMEBACK_UNDO};
 	const struct db_value there = value_in(c->data, o->node, o->number, attribute);
 	const struct db_value value = value_in(o->source, o->node, o->source_number, attribute);
+	CLEANUP(freep) char *text = NULL;
 
-	*ret_held = false;
 	if (o->stays)
-		return there;
+		return FROM_DATA;
 	if (o->known && c->trust == CARRYOVER_PRESENT)
-		return value;
+		return FROM_SOURCE;
 	/* etcd has had this value, so somebody has cleared it since. */
 	if (c->settled && there.kind == DB_UNSET && value.mod_revision <= c->shared)
-		return there;
+		return FROM_DATA;
+	text = text_in(o->source, o, attribute);
 	if (text_eq(attribute, DEPLOYMENT_LOCK) &&
-		comeback_objection(&undo, attribute, there.text, value.text))
-		return there;
-	*ret_held = !o->confirmed && comeback_objection(&o->alone, attribute, "", value.text);
-	return *ret_held ? (struct db_value){.kind = DB_UNSET, .text = ""} : value;
+		comeback_objection(&undo, attribute, there.text, text))
+		return FROM_DATA;
+	if (!o->confirmed && comeback_objection(&o->alone, attribute, "", text))
+		return HELD;
+	return FROM_SOURCE;
 }
 
-/* Returns what the node inherits at present, or once the groups are written. */
-static struct db_value node_inherits(
-	const struct carryover *c, uint32_t node, const char *attribute, bool afterwards)
+/* Returns the chosen value as etcd holds it, if that is the object's own; else NULL. The caller frees it. */
+static char *object_own(const struct carryover *c, const struct object *o, const char *attribute,
+	enum choice choice)
 {
-	struct db_value value = {.kind = DB_UNSET, .text = ""};
-	const uint32_t *groups;
-	const size_t n = db_node_groups(c->data, node, &groups);
+	const struct db_value value =
+		choice == FROM_DATA ? value_in(c->data, o->node, o->number, attribute)
+				    : value_in(o->source, o->node, o->source_number, attribute);
 
-	for (size_t i = 0; i < n && value.kind == DB_UNSET; i++) {
-		const char *name = db_group_name(c->data, groups[i]);
-		struct db_value cached;
-		uint32_t number;
-		bool held;
-
-		if (*db_group_noderange(c->data, groups[i]))
-			continue;
-		value = value_in(c->data, false, groups[i], attribute);
-		/* Few groups have any deployment state, and this runs for each attribute of each node. */
-		if (afterwards &&
-			(value.kind != DB_UNSET ||
-				(c->cache && db_group_find(c->cache, name, &number) &&
-					db_group_own(c->cache, number, attribute, &cached)))) {
-			const struct object group = object_of(c, false, groups[i]);
-
-			value = object_value(c, &group, attribute, &held);
-		}
-	}
-	return value;
+	return choice != HELD && is_own(&value) ? plan_raw_string(attribute, &value) : NULL;
 }
 
-/* ---- writing ---- */
-
-/* wanted NULL: the object is to have no value of its own. */
-static void object_write(const struct carryover *c, const struct object *o, const char *attribute,
-	const struct db_value *wanted)
+/* own NULL: the object is to have no value of its own. */
+static void object_write(
+	const struct carryover *c, const struct object *o, const char *attribute, const char *own)
 {
-	const struct db_value there = value_in(c->data, o->node, o->number, attribute);
-	CLEANUP(freep) char *before = is_own(&there) ? plan_raw_string(attribute, &there) : NULL;
-	CLEANUP(freep) char *after = wanted ? plan_raw_string(attribute, wanted) : NULL;
+	CLEANUP(freep) char *before = object_own(c, o, attribute, FROM_DATA);
 	CLEANUP(freep) char *key = NULL;
 
-	/* A group's token is encrypted for the group's key in etcd, so the node goes without. */
-	if (wanted && wanted->inherited && text_eq(attribute, APIKEY_TOKEN))
-		*after = '\0';
-	if (before && after ? text_eq(before, after) : before == after)
+	if (text_eq(before, own))
 		return;
 	key = xasprintf("%s%s/%s", o->node ? KEY_NODES : KEY_GROUPS, o->name, attribute);
-	c->change(key, after, c->arg);
+	c->change(key, own, c->arg);
 }
 
-/* Nodes are written before groups, so a node gives up its own value only if it inherits the right one all the time. */
-static bool node_needs_own(const struct carryover *c, uint32_t node, const char *attribute,
-	const struct db_value *wanted)
-{
-	struct db_value own;
+/* ---- nodes ---- */
 
-	if (is_own(wanted) || !text_eq(wanted->text, node_inherits(c, node, attribute, true).text))
-		return true;
-	return db_node_own(c->data, node, attribute, &own) &&
-	       !text_eq(wanted->text, node_inherits(c, node, attribute, false).text);
+struct carried_value {
+	const char *attribute;
+	char *wanted; /* in effect */
+	char *own;    /* as etcd will hold it; NULL: none */
+	bool fixed;   /* `own` depends on nothing */
+};
+
+struct carried_node {
+	const struct carryover *c;
+	const struct object *object;
+	struct carried_value *values;
+	size_t n;
+	bool groups_written;
+	struct plan_names texts; /* that a preview has been given */
+};
+
+static void carried_node_done(struct carried_node *node)
+{
+	for (size_t i = 0; i < node->n; i++) {
+		free(node->values[i].wanted);
+		free(node->values[i].own);
+	}
+	free(node->values);
+	plan_names_done(&node->texts);
 }
 
-bool carryover_node(const struct carryover *c, uint32_t node)
+static bool group_has(const struct db *db, const char *name, const char *attribute)
 {
-	const struct object o = object_of(c, true, node);
+	struct db_value value;
+	uint32_t group;
+
+	return db && db_group_find(db, name, &group) && db_group_own(db, group, attribute, &value);
+}
+
+static bool carried_edit(
+	bool of_node, const char *name, const char *attribute, const char **ret, void *arg)
+{
+	struct carried_node *node = arg;
+	const struct carryover *c = node->c;
+	CLEANUP(freep) char *own = NULL;
+	struct object group;
+	uint32_t number;
+
+	for (size_t i = 0; of_node && i < node->n; i++) {
+		if (text_eq(node->values[i].attribute, attribute)) {
+			*ret = node->values[i].own;
+			return true;
+		}
+	}
+	/* Few groups have any deployment state, and this runs for each attribute of each node. */
+	if (of_node || !node->groups_written ||
+		(!group_has(c->data, name, attribute) && !group_has(c->cache, name, attribute)) ||
+		!comeback_is_state(attribute) || !db_group_find(c->data, name, &number))
+		return false;
+	group = object_of(c, false, number);
+	own = object_own(c, &group, attribute, object_choose(c, &group, attribute));
+	if (own)
+		plan_names_add(&node->texts, own);
+	*ret = own ? node->texts.at[node->texts.n - 1] : NULL;
+	return true;
+}
+
+static bool node_would_have(
+	struct carried_node *node, const struct carried_value *value, bool groups_written)
+{
+	const struct preview p = {
+		.db = node->c->data, .name = node->object->name, .edit = carried_edit, .arg = node};
+	CLEANUP(freep) char *text = NULL;
+
+	node->groups_written = groups_written;
+	text = preview_text(&p, value->attribute, NULL);
+	return text_eq(text, value->wanted);
+}
+
+/* True: the node has got the wanted value as its own, on which the expression of another attribute may depend. */
+static bool node_enforce(struct carried_node *node, struct carried_value *value)
+{
+	struct db_value there;
+	const bool had_own =
+		db_node_own(node->c->data, node->object->number, value->attribute, &there);
+
+	/* Nodes are written before groups, so a node gives up its own value only if it inherits the right one all the time. */
+	if (value->fixed || (node_would_have(node, value, true) &&
+				    (!had_own || node_would_have(node, value, false))))
+		return false;
+	free(value->own);
+	/* A group's token is encrypted for the group's key in etcd, so the node goes without. */
+	value->own = preview_literal(
+		value->attribute, text_eq(value->attribute, APIKEY_TOKEN) ? "" : value->wanted);
+	value->fixed = true;
+	return true;
+}
+
+bool carryover_node(const struct carryover *c, uint32_t number)
+{
+	const struct object o = object_of(c, true, number);
+	CLEANUP(carried_node_done) struct carried_node node = {.c = c, .object = &o};
 	CLEANUP(freep) char *profile = NULL;
-	const char *attribute, *armed = "";
-	bool changed = false, locked = false;
+	CLEANUP(freep) char *armed = NULL;
+	bool changed = false, locked = false, again = true;
+	const char *attribute;
 
-	for (size_t i = 0; (attribute = state_at(i)); i++) {
-		struct db_value wanted;
-		bool held;
+	for (size_t i = 0; (attribute = state_at(c, i)); i++) {
+		CLEANUP(freep) char *there = NULL;
+		CLEANUP(freep) char *text = NULL;
+		struct carried_value *value;
+		enum choice choice;
 
 		if (!*attribute)
 			continue;
-		wanted = object_value(c, &o, attribute, &held);
-		if (held && text_eq(attribute, DEPLOYMENT_PENDING))
-			profile = object_profile(&o);
-		if (held && text_eq(attribute, APIKEY_ARMED))
-			armed = value_in(o.source, true, o.source_number, attribute).text;
-		if (text_eq(attribute, DEPLOYMENT_LOCK))
-			locked = text_eq(wanted.text, "locked");
-		if (!held && !text_eq(wanted.text, value_in(c->data, true, node, attribute).text))
-			changed = true;
-		object_write(c, &o, attribute,
-			node_needs_own(c, node, attribute, &wanted) ? &wanted : NULL);
+		choice = object_choose(c, &o, attribute);
+		there = text_in(c->data, &o, attribute);
+		text = text_in(choice == FROM_DATA ? c->data : o.source, &o, attribute);
+		node.values = xgrow(node.values, node.n, sizeof(*node.values));
+		value = &node.values[node.n++];
+		*value = (struct carried_value){.attribute = attribute,
+			.wanted = xstrdup(choice == HELD ? "" : text),
+			.own = object_own(c, &o, attribute, choice)};
+		value->fixed = value->own && !strchr(value->own, '{');
+		changed |= choice != HELD && !text_eq(text, there);
+		locked |= text_eq(attribute, DEPLOYMENT_LOCK) && text_eq(text, "locked");
+		if (choice == HELD && text_eq(attribute, DEPLOYMENT_PENDING))
+			profile = TAKE(text);
+		else if (choice == HELD && text_eq(attribute, APIKEY_ARMED))
+			armed = TAKE(text);
 	}
+	while (again) {
+		again = false;
+		for (size_t i = 0; i < node.n; i++)
+			again |= node_enforce(&node, &node.values[i]);
+	}
+	for (size_t i = 0; i < node.n; i++)
+		object_write(c, &o, node.values[i].attribute, node.values[i].own);
 	/* nodeattrib refuses the whole line if one of its nodes is locked. */
 	if (!locked)
-		comeback_hold(c->held, o.name, profile ? profile : "", armed);
+		comeback_hold(c->held, o.name, profile ? profile : "", armed ? armed : "");
 	return changed;
 }
+
+/* ---- groups ---- */
 
 void carryover_group(const struct carryover *c, uint32_t group)
 {
 	const struct object o = object_of(c, false, group);
 	const char *attribute;
 
-	for (size_t i = 0; (attribute = state_at(i)); i++) {
-		struct db_value wanted;
-		bool held;
+	for (size_t i = 0; (attribute = state_at(c, i)); i++) {
+		CLEANUP(freep) char *own = NULL;
 
 		if (!*attribute)
 			continue;
-		wanted = object_value(c, &o, attribute, &held);
-		object_write(c, &o, attribute, is_own(&wanted) ? &wanted : NULL);
+		own = object_own(c, &o, attribute, object_choose(c, &o, attribute));
+		object_write(c, &o, attribute, own);
 	}
 }

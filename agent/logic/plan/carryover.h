@@ -6,7 +6,8 @@
  * older data. A cache that may itself be out of date is older data, too: it gives keys, profile and lock, but lifts no lock and
  * arms nothing.
  *
- * The rule is about the values in effect. So a node gets a value of its own where it would inherit another one.
+ * The rule is about the values in effect. So a node gets a value of its own where it would inherit another one,
+ * or where an expression gives another one with the attributes of the older data.
  */
 #ifndef PLAN_CARRYOVER_H
 #define PLAN_CARRYOVER_H

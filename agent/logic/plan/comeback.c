@@ -1,12 +1,12 @@
 #include "config.h"
 #include "plan/comeback.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "expression/attribute.h"
 #include "model/db.h"
 #include "model/deployment.h"
 #include "noderange/noderange.h"
@@ -72,26 +72,101 @@ const char *comeback_objection(
 	return c->way == COMEBACK_BACKUP ? "would replace the present deployment state" : NULL;
 }
 
-bool comeback_group_is_diskless(const struct db *db, const char *group, const char *profile,
-	comeback_diskless_fn *is_diskless, const void *arg)
+/* ---- the nodes of a group ---- */
+
+static bool group_changes(const struct preview *group, const char *attribute)
 {
+	struct db_value present;
+	const char *text;
+	uint32_t number;
+
+	if (!group->edit(false, group->name, attribute, &text, group->arg) ||
+		!db_group_find(group->db, group->name, &number))
+		return false;
+	if (!db_group_own(group->db, number, attribute, &present))
+		return text != NULL;
+	return !text_eq(present.text, text);
+}
+
+/* Passes the edits on, and notes the first change of the group that was asked for. */
+struct trace {
+	const struct preview *group;
+	char *attribute; /* "": none */
+};
+
+static bool trace_edit(
+	bool node, const char *object, const char *attribute, const char **ret, void *arg)
+{
+	const struct trace *trace = arg;
+	const struct preview *group = trace->group;
+
+	if (node)
+		return false;
+	if (!*trace->attribute && text_eq(object, group->name) &&
+		!text_eq(attribute, "noderange") && group_changes(group, attribute))
+		snprintf(trace->attribute, ATTRIBUTE_NAME_MAX + 1, "%s", attribute);
+	return group->edit(false, object, attribute, ret, group->arg);
+}
+
+static const char *node_objection(const struct comeback_group *group, const char *node,
+	const char *attribute, char *ret_attribute)
+{
+	struct trace trace = {&group->edited, ret_attribute};
+	const struct preview before = {.db = group->edited.db, .name = node};
+	const struct preview after = {
+		.db = before.db, .name = node, .edit = trace_edit, .arg = &trace};
+	struct comeback comeback = {.way = group->way};
+	CLEANUP(secret_freep) char *then = NULL;
+	CLEANUP(secret_freep) char *now = NULL;
+	CLEANUP(freep) char *profile = NULL;
+	CLEANUP(freep) char *lock = NULL;
+
+	*ret_attribute = '\0';
+	then = preview_text(&after, attribute, NULL);
+	now = preview_text(&before, attribute, NULL);
+	if (text_eq(now, then))
+		return NULL;
+	/* The group may also take the diskless profile of a node that an earlier group arms. */
+	profile = preview_text(&after, DEPLOYMENT_PENDING, NULL);
+	if (!*ret_attribute)
+		return NULL;
+	lock = preview_text(&before, DEPLOYMENT_LOCK, NULL);
+	comeback.diskless = group->is_diskless && group->is_diskless(profile, group->site);
+	comeback.locked = text_eq(lock, "locked");
+	return comeback_objection(&comeback, attribute, now, then);
+}
+
+/* False for most groups, which are then decided without a look at their nodes. */
+static bool may_change(const struct comeback_group *group, const char *attribute)
+{
+	return group_changes(&group->edited, attribute) ||
+	       db_has_expression(group->edited.db, attribute) ||
+	       (group->brings_expressions && attribute_find(attribute)->expression);
+}
+
+const char *comeback_group_objection(
+	const struct comeback_group *group, char ret_attribute[ATTRIBUTE_NAME_MAX + 1])
+{
+	const struct db *db = group->edited.db;
 	uint32_t number, node;
 
-	if (*profile && !is_diskless(profile, arg))
-		return false;
-	if (!db_group_find(db, group, &number))
-		return true;
-	bitset_foreach (node, db_group_members(db, number)) {
-		struct db_value value;
+	if (!db_group_find(db, group->edited.name, &number))
+		return NULL;
+	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
+		const char *attribute = comeback_decisive[i];
 
-		if (db_node_own(db, node, APIKEY_ARMED, &value))
+		if (!may_change(group, attribute) && !(text_eq(attribute, APIKEY_ARMED) &&
+							     may_change(group, DEPLOYMENT_PENDING)))
 			continue;
-		if (db_node_value(db, node, DEPLOYMENT_PENDING, &value)
-				? !is_diskless(value.text, arg)
-				: !*profile)
-			return false;
+		bitset_foreach (node, db_group_members(db, number)) {
+			const char *why = node_objection(
+				group, db_node_name(db, node), attribute, ret_attribute);
+
+			if (why)
+				return why;
+		}
 	}
-	return true;
+	return NULL;
 }
 
 /* ---- what was held back ---- */

@@ -12,13 +12,16 @@
  *
  * The exception is a diskless node. Its pending profile and `apiarmed=continuous` are configuration, and come back in each way.
  * A backup does not even change these on a node that is locked.
+ *
+ * The rule concerns the values in effect, after inheritance and expressions. Its callers get them from model/preview.h.
  */
 #ifndef PLAN_COMEBACK_H
 #define PLAN_COMEBACK_H
 
 #include <stddef.h>
 
-struct db;
+#include "expression/attribute.h"
+#include "model/preview.h"
 
 /* True: the files of this profile prove that it installs nothing. */
 typedef bool comeback_diskless_fn(const char *profile, const void *arg);
@@ -47,10 +50,21 @@ bool comeback_is_state(const char *attribute);
 const char *comeback_objection(const struct comeback *comeback, const char *attribute,
 	const char *present, const char *former);
 
-/* Returns comeback.diskless for a group's deployment.apiarmed: it would reach no node of the database that is not diskless.
- * profile: the group's own pending profile from now on; "": none. Nodes that join the group are judged one by one. */
-bool comeback_group_is_diskless(const struct db *db, const char *group, const char *profile,
-	comeback_diskless_fn *is_diskless, const void *arg);
+/* The edits that a way back would make to a group. They reach its nodes before it writes to any node, and also reach nodes that
+ * it never writes to. */
+struct comeback_group {
+	struct preview
+		edited; /* with the edits of this group, and of the groups that are decided already */
+	bool brings_expressions; /* those of the other groups may make an expression of some deployment state */
+	enum comeback_way way;
+	comeback_diskless_fn *is_diskless;
+	const void *site; /* its argument */
+};
+
+/* Returns the objection to what a present node of the group would get; NULL: there is none. ret_attribute is an edit of the
+ * group on which that value depends. Ask again without it. */
+const char *comeback_group_objection(
+	const struct comeback_group *group, char ret_attribute[ATTRIBUTE_NAME_MAX + 1]);
 
 /* Collects the nodes whose profile or arming was held back, to print the lines that set them. Begins zeroed. */
 struct comeback_held {

@@ -93,8 +93,9 @@ static void restore_put_values(struct restoring *r)
 
 		if (value->keep)
 			continue;
-		/* Somebody may have set it since the backup was checked. */
-		if (object->partial && db_node_value(r->db, r->number, value->name, &present))
+		/* Somebody may have set it since the backup was checked. The deployment state was decided just now. */
+		if (object->partial && !comeback_is_state(value->name) &&
+			db_node_value(r->db, r->number, value->name, &present))
 			continue;
 		if (!restore_put(r, value->name, value->text, value->len, value->protection))
 			return;

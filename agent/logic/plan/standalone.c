@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/bitset.h"
-#include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/candidates.h"
@@ -38,27 +37,21 @@ void standalone_free(struct standalone *s)
 
 /* ---- one node ---- */
 
-/* Returns the value in effect; the caller frees it. A secret or a broken expression is returned as it is stored. */
-static char *value_of(const struct standalone *s, uint32_t node, const char *attribute)
+struct changes {
+	struct standalone_change *at;
+	size_t n;
+};
+
+static bool changes_edit(
+	bool node, const char *object UNUSED, const char *attribute, const char **ret, void *arg)
 {
-	CLEANUP(buf_done) struct buf text = BUF_INIT(ATTRIBUTE_VALUE_MAX);
-	struct db_value value;
+	const struct changes *changes = arg;
 
-	if (db_node_value(s->db, node, attribute, &value) &&
-		db_node_text(s->db, node, &value, &text, NULL) == 0)
-		return xstrdup(buf_cstr(&text));
-	return xstrdup(value.text);
-}
-
-static bool a_group_has(const struct standalone *s, uint32_t node, const char *attribute)
-{
-	const uint32_t *groups;
-	size_t n = db_node_groups(s->db, node, &groups);
-	struct db_value value;
-
-	for (size_t i = 0; i < n; i++) {
-		if (db_group_own(s->db, groups[i], attribute, &value))
+	for (size_t i = 0; node && i < changes->n; i++) {
+		if (text_eq(changes->at[i].attribute, attribute)) {
+			*ret = changes->at[i].value;
 			return true;
+		}
 	}
 	return false;
 }
@@ -85,15 +78,22 @@ static bool may_be_outdated(const struct standalone *s)
 }
 
 /* Returns the value if it would do harm once it is outdated, else NULL. The caller frees it. */
-static char *harmful_value(const struct standalone *s, uint32_t node, const char *attribute)
+static char *harmful_value(
+	const struct standalone *s, const struct preview *node, const char *attribute)
 {
-	CLEANUP(freep) char *value = value_of(s, node, attribute);
+	struct preview_origin origin;
+	CLEANUP(freep) char *value = preview_text(node, attribute, &origin);
 	CLEANUP(freep) char *profile = NULL;
 	struct comeback comeback = {.way = COMEBACK_ALONE};
 
+	/* Confluent gets the expression, and may be able to evaluate it. */
+	if (origin.broken) {
+		free(value);
+		value = xstrdup(origin.expression);
+	}
 	if (!*value)
 		return NULL;
-	profile = value_of(s, node, DEPLOYMENT_PENDING);
+	profile = preview_text(node, DEPLOYMENT_PENDING, NULL);
 	comeback.diskless = *profile && s->config.is_diskless(profile, s->config.arg);
 	return comeback_objection(&comeback, attribute, "", value) ? TAKE(value) : NULL;
 }
@@ -102,19 +102,27 @@ size_t standalone_node(
 	struct standalone *s, uint32_t node, struct standalone_change ret[STANDALONE_CHANGES_MAX])
 {
 	const char *successor = successor_of(s, node);
-	size_t n = 0;
+	struct changes changes = {.at = ret};
+	const struct preview after = {.db = s->db,
+		.name = db_node_name(s->db, node),
+		.edit = changes_edit,
+		.arg = &changes};
 
 	if (successor)
-		ret[n++] = (struct standalone_change){DB_MANAGER, successor};
+		ret[changes.n++] = (struct standalone_change){DB_MANAGER, successor};
 	for (size_t i = 0; i < COMEBACK_DECISIVE && may_be_outdated(s); i++) {
 		const char *attribute = comeback_decisive[i];
-		CLEANUP(freep) char *held = harmful_value(s, node, attribute);
+		CLEANUP(freep) char *held = harmful_value(s, &after, attribute);
+		struct preview_origin inherited;
 
-		if (held)
-			ret[n++] = (struct standalone_change){
-				attribute, a_group_has(s, node, attribute) ? "" : NULL};
+		if (!held)
+			continue;
+		ret[changes.n++] = (struct standalone_change){attribute, NULL};
+		free(preview_text(&after, attribute, &inherited));
+		if (inherited.set)
+			ret[changes.n - 1].value = "";
 	}
-	return n;
+	return changes.n;
 }
 
 /* ---- the notes ---- */
@@ -184,19 +192,19 @@ static void note_deployments(const struct standalone *s, struct notes *notes)
 	const struct bitset *nodes = db_nodes(s->db);
 
 	for (uint32_t i = 0; bitset_next(nodes, i, &i); i++) {
-		CLEANUP(freep) char *profile = harmful_value(s, i, DEPLOYMENT_PENDING);
-		CLEANUP(freep) char *armed = harmful_value(s, i, APIKEY_ARMED);
-		CLEANUP(freep) char *token = harmful_value(s, i, APIKEY_TOKEN);
+		const struct preview node = {.db = s->db, .name = db_node_name(s->db, i)};
+		CLEANUP(freep) char *profile = harmful_value(s, &node, DEPLOYMENT_PENDING);
+		CLEANUP(freep) char *armed = harmful_value(s, &node, APIKEY_ARMED);
+		CLEANUP(freep) char *token = harmful_value(s, &node, APIKEY_TOKEN);
 		CLEANUP(freep) char *lock = NULL;
 
 		if (!profile && !armed && !token)
 			continue;
 		bitset_add(&waiting, i);
 		/* nodeattrib refuses the whole line if one of its nodes is locked. */
-		lock = value_of(s, i, DEPLOYMENT_LOCK);
+		lock = preview_text(&node, DEPLOYMENT_LOCK, NULL);
 		if (!text_eq(lock, "locked"))
-			comeback_hold(&held, db_node_name(s->db, i), profile ? profile : "",
-				armed ? armed : "");
+			comeback_hold(&held, node.name, profile ? profile : "", armed ? armed : "");
 	}
 	if (bitset_count(&waiting) == 0)
 		return;

@@ -170,6 +170,8 @@ int undo_add(struct undo *undo, const struct undo_write *write)
 	if (before && *before &&
 		(text_eq(k->name, DEPLOYMENT_PENDING) || text_eq(k->name, APIKEY_ARMED)))
 		undo->has_profiles = true;
+	if (before && strchr(before, '{') && comeback_is_state(k->name))
+		undo->state_expressions = true;
 	if (k != undo_main_key(object))
 		return 0;
 	if (!before != !after) {
@@ -489,6 +491,7 @@ void undo_release(struct undo *undo)
 
 		object_drop_keys(object);
 		plan_names_done(&object->kept);
+		undo_edits_done(&object->edits);
 		free(object->groups);
 		free(object->profile);
 		free(object->armed);

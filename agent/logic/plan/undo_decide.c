@@ -19,33 +19,34 @@ struct deciding {
 	char *prefix;
 	bool exists;
 	uint32_t number;
-	enum comeback_way way; /* of the attribute that is being guarded */
+	struct preview present, after; /* after: with the edits so far */
+	enum comeback_way way;	       /* of the attribute that is being guarded */
 };
 
 /* ---- values ---- */
 
-/* Returns a value of the object with this prefix in the form of struct undo_key, for secret_free(). */
-static char *comparable_value(const struct deciding *d, const char *prefix, const char *name,
-	const struct db_value *value)
+/* Returns a stored value of the object with this prefix in clear, for secret_free(). NULL: it is no secret, or can't be opened. */
+static char *unsealed(
+	const struct deciding *d, const char *prefix, const char *name, const char *stored)
 {
-	char *clear = NULL;
+	CLEANUP(freep) char *key = NULL;
 
-	if (value->len && undo_is_secret(name)) {
-		CLEANUP(freep) char *key = xasprintf("%s%s", prefix, name);
-
-		clear = d->undo->env.unseal(key, value->text, d->undo->env.arg);
-	}
-	return clear ? clear : plan_raw_string(name, value);
+	if (!*stored || !undo_is_secret(name))
+		return NULL;
+	key = xasprintf("%s%s", prefix, name);
+	return d->undo->env.unseal(key, stored, d->undo->env.arg);
 }
 
-/* Returns the object's own value in that form; NULL: it has none. */
+/* Returns the object's own value in the form of struct undo_key, for secret_free(); NULL: it has none. */
 static char *present_value(const struct deciding *d, const char *name)
 {
 	struct db_value value;
+	char *clear;
 
 	if (!d->exists || !plan_own_value(d->db, d->object->node, d->number, name, &value))
 		return NULL;
-	return comparable_value(d, d->prefix, name, &value);
+	clear = unsealed(d, d->prefix, name, value.text);
+	return clear ? clear : plan_raw_string(name, &value);
 }
 
 /* True: an undo may write this value in place of a former one that must not come back. It is an empty one, or a lock. */
@@ -81,19 +82,22 @@ static bool is_as_after(
 	return text_eq(name, DB_MANAGER) && d->undo->env.moved(revision, d->undo->env.arg);
 }
 
-static struct undo_edit *edit_find(const struct deciding *d, const char *name)
+static struct undo_edit *edits_find(const struct undo_edits *edits, const char *name)
 {
-	for (size_t i = 0; i < d->edits->n; i++) {
-		if (text_eq(d->edits->at[i].name, name))
-			return &d->edits->at[i];
+	for (size_t i = 0; i < edits->n; i++) {
+		if (text_eq(edits->at[i].name, name))
+			return &edits->at[i];
 	}
 	return NULL;
 }
 
-static void edit_add(struct deciding *d, const char *name, const char *from, const char *to)
+static struct undo_edit *edit_find(const struct deciding *d, const char *name)
 {
-	struct undo_edits *edits = d->edits;
+	return edits_find(d->edits, name);
+}
 
+static void edits_add(struct undo_edits *edits, const char *name, const char *from, const char *to)
+{
 	if (text_eq(from, to))
 		return;
 	edits->at = xgrow(edits->at, edits->n, sizeof(*edits->at));
@@ -148,7 +152,7 @@ static void decide_value(struct deciding *d, const struct undo_key *key)
 	else if (key->unreadable)
 		keep(d, key->name, "can't be decrypted with this member's keys");
 	else
-		edit_add(d, key->name, now, key->before);
+		edits_add(d->edits, key->name, now, key->before);
 }
 
 /* ---- the groups of a node ---- */
@@ -254,45 +258,42 @@ static void decide_groups(struct deciding *d, const struct undo_key *key)
 			keep(d, list.at[i], "does not fit into the list of groups");
 	}
 	d->object->groups = xstrdup(buf_cstr(&result));
-	edit_add(d, key->name, text, d->object->groups);
+	edits_add(d->edits, key->name, text, d->object->groups);
 }
 
 /* ---- what an undo never does ---- */
 
-/* Returns the node's value in effect, for secret_free(). groups NULL: those that it has now. */
-static char *effective_value(
-	const struct deciding *d, const char *name, const char *own, const char *groups)
+/* The object's own edits, and those of the groups that are decided before it, as long as the database may lack them. */
+static bool undo_edit(
+	bool node, const char *name, const char *attribute, const char **ret, void *arg)
 {
-	CLEANUP(secret_freep) char *present = groups ? NULL : present_value(d, "groups");
-	CLEANUP(plan_names_done) struct plan_names list = names_of(groups ? groups : present);
+	const struct deciding *d = arg;
+	const struct undo_object *object = d->object;
+	const struct undo_edit *edit = NULL;
 
-	if (own || (!groups && !present))
-		return xstrdup(own ? own : "");
-	for (size_t i = 0; i <= list.n; i++) {
-		struct db_value value;
-		uint32_t group;
+	if (node == object->node && text_eq(name, object->name)) {
+		edit = edit_find(d, attribute);
+	} else if (!d->undo->writing || undo_stage(object) == UNDO_STATIC_GROUPS) {
+		const struct undo_object *group = undo_find(d->undo, false, name);
 
-		if (db_group_find(d->db, i < list.n ? list.at[i] : DB_EVERYTHING, &group) &&
-			db_group_own(d->db, group, name, &value)) {
-			CLEANUP(freep)
-			char *prefix = xasprintf(KEY_GROUPS "%s/", db_group_name(d->db, group));
-
-			return comparable_value(d, prefix, name, &value);
-		}
+		if (group && (undo_stage(object) != UNDO_STATIC_GROUPS || group < object))
+			edit = edits_find(&group->edits, attribute);
 	}
-	return xstrdup("");
+	if (edit)
+		*ret = edit->to;
+	return edit != NULL;
 }
 
-/* Returns the pending profile as the edits leave it, for secret_free(). A group has only its own. */
-static char *profile_after(const struct deciding *d)
+/* Returns the value in effect, for secret_free(). A secret is in clear. */
+static char *value_in(const struct deciding *d, const struct preview *p, const char *name)
 {
-	const struct undo_edit *edit = edit_find(d, DEPLOYMENT_PENDING);
-	CLEANUP(secret_freep) char *own = present_value(d, DEPLOYMENT_PENDING);
-	const char *text = edit ? edit->to : own;
+	struct preview_origin origin;
+	CLEANUP(secret_freep) char *text = preview_text(p, name, &origin);
+	CLEANUP(freep)
+	char *group = origin.group ? xasprintf(KEY_GROUPS "%s/", origin.group) : NULL;
+	char *clear = origin.edited ? NULL : unsealed(d, group ? group : d->prefix, name, text);
 
-	if (d->object->node)
-		return effective_value(d, DEPLOYMENT_PENDING, text, d->object->groups);
-	return xstrdup(text ? text : "");
+	return clear ? clear : TAKE(text);
 }
 
 /* The pending profile is guarded first, so the arming is judged by the profile that will be pending. */
@@ -305,19 +306,16 @@ static bool is_diskless(const struct deciding *d, const char *name, const char *
 		return env->is_diskless(then, env->site);
 	if (!text_eq(name, APIKEY_ARMED))
 		return false;
-	profile = profile_after(d);
-	if (d->object->node)
-		return env->is_diskless(profile, env->site);
-	return comeback_group_is_diskless(
-		d->db, d->object->name, profile, env->is_diskless, env->site);
+	profile = value_in(d, &d->after, DEPLOYMENT_PENDING);
+	/* A group's nodes may have profiles of their own. They are judged one by one. */
+	return (!d->object->node && !*profile) || env->is_diskless(profile, env->site);
 }
 
 /* A restore arms only diskless nodes. On another node it writes these values to keep what a group has given it so far. */
 static bool is_kept_by_restore(const struct deciding *d, const char *name)
 {
 	const struct undo_env *env = &d->undo->env;
-	CLEANUP(secret_freep) char *own = present_value(d, DEPLOYMENT_PENDING);
-	CLEANUP(secret_freep) char *profile = effective_value(d, DEPLOYMENT_PENDING, own, NULL);
+	CLEANUP(secret_freep) char *profile = value_in(d, &d->present, DEPLOYMENT_PENDING);
 
 	return d->object->restored &&
 	       (text_eq(name, DEPLOYMENT_PENDING) || text_eq(name, APIKEY_ARMED)) &&
@@ -334,28 +332,38 @@ static const char *objection(
 
 static void guard_node(struct deciding *d, const char *name)
 {
-	const char *groups = d->object->groups;
 	const bool profile = text_eq(name, DEPLOYMENT_PENDING);
 	struct undo_edit *edit = edit_find(d, name);
 	CLEANUP(secret_freep) char *own = present_value(d, name);
-	CLEANUP(secret_freep) char *now = effective_value(d, name, own, NULL);
-	CLEANUP(secret_freep) char *then = effective_value(d, name, edit ? edit->to : own, groups);
+	CLEANUP(secret_freep) char *now = value_in(d, &d->present, name);
+	CLEANUP(secret_freep) char *then = value_in(d, &d->after, name);
 	CLEANUP(secret_freep) char *unedited = NULL;
-	const char *why = objection(d, name, now, then);
+	const bool inherits_arming = !own && text_eq(name, APIKEY_ARMED);
+	const char *why;
 	bool overrides;
 
 	if (edit && *now && !*then && is_kept_by_restore(d, name)) {
-		edit_drop(d->edits, edit);
-		return;
+		edit_drop(d->edits, TAKE(edit));
+		secret_free(then);
+		then = value_in(d, &d->after, name);
 	}
+	/* A group may arm a node that is diskless at that moment, and whose own edits then take its profile. */
+	if (inherits_arming && d->undo->writing && d->object->armed_by_group)
+		*now = '\0';
+	why = objection(d, name, now, then);
+	if (inherits_arming && !d->undo->writing)
+		d->object->armed_by_group = why != NULL;
 	if (!why)
 		return;
 	edit_drop(d->edits, edit);
-	unedited = effective_value(d, name, own, groups);
+	unedited = value_in(d, &d->after, name);
 	/* The present profile is the mistake, so it does not stay either. */
 	overrides = profile ? *unedited != '\0' : objection(d, name, now, unedited) != NULL;
-	if (overrides)
-		edit_add(d, name, own, profile || undo_is_secret(name) ? "" : now);
+	if (overrides) {
+		CLEANUP(secret_freep) char *literal = preview_literal(name, now);
+
+		edits_add(d->edits, name, own, profile || undo_is_secret(name) ? "" : literal);
+	}
 	if (text_eq(name, APIKEY_ARMED))
 		d->object->armed = TAKE(then);
 	if (profile)
@@ -377,53 +385,17 @@ static bool has_nodes(const struct deciding *d)
 	return d->exists && !bitset_empty(db_group_members(d->db, d->number));
 }
 
-/* The edit may uncover or hide the value of another group. Returns the objection to that, and what nodes would get. */
-static const char *guard_other_groups(
-	const struct deciding *d, const struct undo_edit *edit, const char **ret_then)
+/* Takes the edit back. The present profile is the mistake, so that is emptied instead. */
+static void group_hold(struct deciding *d, struct undo_edit *edit, const char *why)
 {
-	CLEANUP(freep) uint32_t *groups = NULL;
-	const size_t n = has_nodes(d) ? db_groups_sorted(d->db, &groups) : 0;
+	const bool profile = text_eq(edit->name, DEPLOYMENT_PENDING);
 
-	for (size_t i = 0; i < n; i++) {
-		CLEANUP(bitset_done) struct bitset both = BITSET_INIT;
-		struct db_value other;
-		const char *why;
-
-		if (groups[i] == d->number || !db_group_own(d->db, groups[i], edit->name, &other))
-			continue;
-		bitset_copy(&both, db_group_members(d->db, groups[i]));
-		bitset_intersect(&both, db_group_members(d->db, d->number));
-		if (bitset_empty(&both))
-			continue;
-		*ret_then = edit->to ? edit->to : other.text;
-		why = objection(d, edit->name, edit->from ? edit->from : other.text, *ret_then);
-		if (why)
-			return why;
-	}
-	return NULL;
-}
-
-static void guard_group(struct deciding *d, const char *name)
-{
-	const bool profile = text_eq(name, DEPLOYMENT_PENDING);
-	struct undo_edit *edit = edit_find(d, name);
-	const char *now, *then, *why;
-
-	if (!edit)
-		return;
-	now = edit->from ? edit->from : "";
-	then = edit->to ? edit->to : "";
-	why = objection(d, name, now, then);
-	if (!why)
-		why = guard_other_groups(d, edit, &then);
-	if (!why)
-		return;
-	keep(d, name, why);
+	keep(d, edit->name, why);
 	/* A nodedeploy of the group would also reinstall the nodes that have finished. */
-	if (profile)
-		keep(d, then,
+	if (profile && edit->to && *edit->to)
+		keep(d, edit->to,
 			"is the profile for those of its nodes that are still to be deployed");
-	if (profile && *now) {
+	if (profile && edit->from && *edit->from && !text_eq(edit->to, "")) {
 		secret_free(edit->to);
 		edit->to = xstrdup("");
 	} else {
@@ -431,33 +403,79 @@ static void guard_group(struct deciding *d, const char *name)
 	}
 }
 
+static void guard_group(struct deciding *d, const char *name)
+{
+	CLEANUP(secret_freep) char *now = value_in(d, &d->present, name);
+	CLEANUP(secret_freep) char *then = value_in(d, &d->after, name);
+	const char *why = objection(d, name, now, then);
+
+	if (why)
+		group_hold(d, edit_find(d, name), why);
+}
+
+/* An edit may uncover or hide the value of another group, or change what an expression refers to. */
+static void guard_nodes_of_group(struct deciding *d)
+{
+	const struct comeback_group group = {.edited = d->after,
+		.brings_expressions = d->undo->state_expressions,
+		.way = COMEBACK_UNDO,
+		.is_diskless = d->undo->env.is_diskless,
+		.site = d->undo->env.site};
+	const struct undo_edit *noderange = edit_find(d, "noderange");
+	char attribute[ATTRIBUTE_NAME_MAX + 1];
+	const char *why;
+
+	/* A group gets a noderange only when its nodes have left. */
+	if (noderange && noderange->to && *noderange->to)
+		return;
+	while (d->edits->n && (why = comeback_group_objection(&group, attribute)))
+		group_hold(d, edit_find(d, attribute), why);
+}
+
 /* True: a removed node returns in place of a new one of its name, which has no such value to protect. */
 static bool replaces_blank(const struct deciding *d, const char *name)
 {
-	CLEANUP(secret_freep) char *own = NULL;
 	CLEANUP(secret_freep) char *now = NULL;
 
 	if (!d->object->node || !undo_is_replaced(d->object))
 		return false;
-	own = present_value(d, name);
-	now = effective_value(d, name, own, NULL);
+	now = value_in(d, &d->present, name);
 	return !*now;
+}
+
+/* False: the edits of the node leave this value as it is, and also its profile, by which its arming is judged. */
+static bool may_change(const struct deciding *d, const char *name)
+{
+	return d->object->groups || d->object->armed_by_group || edit_find(d, name) ||
+	       edit_find(d, DEPLOYMENT_PENDING) || d->undo->state_expressions ||
+	       db_has_expression(d->db, name) || db_has_expression(d->db, DEPLOYMENT_PENDING);
 }
 
 static void guard_object(struct deciding *d)
 {
 	const struct undo_object *object = d->object;
 	const bool returns = !d->exists || (object->begun && object->action == UNDO_CREATE);
+	CLEANUP(plan_names_done) struct plan_names groups = names_of(object->groups);
 
+	d->present = (struct preview){.db = d->db, .name = object->name, .group = !object->node};
+	d->after = d->present;
+	d->after.new_name = object->renames ? object->former : NULL;
+	d->after.edit = undo_edit;
+	d->after.arg = d;
+	d->after.regroups = object->groups != NULL;
+	d->after.groups = (const char *const *)groups.at;
+	d->after.n_groups = groups.n;
 	for (size_t i = 0; i < COMEBACK_DECISIVE; i++) {
 		const char *name = comeback_decisive[i];
 
 		d->way = returns || replaces_blank(d, name) ? COMEBACK_ALONE : COMEBACK_UNDO;
-		if (!object->node)
+		if (!object->node && edit_find(d, name))
 			guard_group(d, name);
-		else if (object->groups || edit_find(d, name))
+		else if (object->node && may_change(d, name))
 			guard_node(d, name);
 	}
+	if (!object->node)
+		guard_nodes_of_group(d);
 }
 
 /* ---- whole objects ---- */
@@ -635,11 +653,14 @@ enum undo_action undo_decide(
 	free(TAKE(object->groups));
 	free(TAKE(object->profile));
 	plan_names_done(&object->kept);
+	undo_edits_done(&object->edits);
 	action = decide_object(&d);
 	object->space = 0;
 	for (size_t i = 0; i < ret->n; i++) {
 		const struct undo_edit *edit = &ret->at[i];
 
+		if (undo_stage(object) == UNDO_STATIC_GROUPS)
+			edits_add(&object->edits, edit->name, edit->from, edit->to);
 		if (edit->to)
 			object->space += plan_value_space(strlen(prefix) + strlen(edit->name),
 				strlen(edit->to),

@@ -19,6 +19,16 @@ struct undo_key {
 	int64_t revision;     /* of `after` */
 };
 
+struct undo_edit {
+	const char *name;
+	char *from, *to; /* NULL: unset */
+};
+
+struct undo_edits {
+	struct undo_edit *at;
+	size_t n;
+};
+
 /* Nodes can only join groups that exist, and a group can only go, or get a noderange, when its nodes have left. */
 enum undo_stage { UNDO_STATIC_GROUPS = 1, UNDO_NODES, UNDO_OTHER_GROUPS, UNDO_RENAMES };
 
@@ -31,7 +41,8 @@ struct undo_object {
 	const char *former; /* its name before the command; NULL: the same */
 	bool number_taken;  /* of a removed node: another one has its id.index now */
 	bool came_or_went;
-	bool restored; /* see undo_write.restores */
+	bool armed_by_group; /* the check has found that the edits of a group would arm the node */
+	bool restored;	     /* see undo_write.restores */
 	/* The last decision. */
 	enum undo_action action;
 	bool renames;
@@ -39,8 +50,9 @@ struct undo_object {
 	char *profile; /* that is not restored; NULL: none */
 	char *armed;   /* the same for deployment.apiarmed */
 	struct plan_names kept;
-	size_t space; /* that its edits need in etcd */
-	bool begun;   /* it takes several units, and one was applied */
+	struct undo_edits edits; /* of a group that is written before the nodes */
+	size_t space;		 /* that its edits need in etcd */
+	bool begun;		 /* it takes several units, and one was applied */
 };
 
 struct undo {
@@ -54,17 +66,8 @@ struct undo {
 	size_t at;
 	int64_t reused_at; /* see undo_tangled_at() */
 	bool has_profiles;
-	bool writing; /* the database has the effect of the earlier stages */
-};
-
-struct undo_edit {
-	const char *name;
-	char *from, *to; /* NULL: unset */
-};
-
-struct undo_edits {
-	struct undo_edit *at;
-	size_t n;
+	bool state_expressions; /* a former value of some deployment state may be an expression */
+	bool writing;		/* the database has the effect of the earlier stages */
 };
 
 void undo_release(struct undo *undo);

@@ -173,3 +173,48 @@ def test_backups_from_before_two_changes_of_the_key(world, tmp_path):
     os.remove(mgt1.path("cfg/snapshot-keys.json"))
     collective(mgt1, "restore", backups[0], "--merge", rc=1)
     collective(mgt1, "restore", backups[0], "--merge", "--keys", mgt2.path("cfg/snapshot-keys.json"))
+
+
+def in_effect(member, node, attribute):
+    return member.run(f"nodeattrib {node} {attribute}").splitlines()[0].split(":", 2)[2].strip()
+
+
+def test_an_older_value_that_an_expression_refers_to_makes_no_installer_pending(members, tmp_path):
+    """n1 has the attribute itself. n2 inherits it, and is not in the backup."""
+    mgt1 = members[0]
+    profile = "deployment.pendingprofile"
+    mgt1.run("nodegroupdefine rack custom.os=el9")
+    mgt1.run("nodedefine", "n1", "custom.os=el9", profile + "={custom.os}", "deployment.apiarmed=once")
+    backup = back_up(mgt1, "dump", tmp_path / "backup")
+    mgt1.run("nodeattrib n1 custom.os=")
+    mgt1.run("nodegroupattrib rack custom.os=")
+    cleared = last_revision(mgt1)
+    mgt1.run("nodedefine", "n2", "groups=rack", profile + "={custom.os}", "deployment.apiarmed=once")
+    ask(mgt1, "update", "/noderange/n1-n2/deployment/lock", lock="locked")
+
+    said = collective(mgt1, "restore", backup, "--merge").err
+    assert f"Not restored for n1: {profile}" in said and "Not restored for group rack: custom.os" in said, said
+    assert (mgt1.run(PENDING), in_effect(mgt1, "n1", "custom.os")) == ("", "el9")
+    assert "custom.os would deploy a node" in collective(mgt1, "undo", cleared, rc=4).err
+    assert mgt1.run(PENDING) == ""
+
+
+def test_a_diskless_profile_from_an_expression_comes_back_into_an_empty_collective(world, tmp_path):
+    profile = tmp_path / "files/public/os/image"
+    profile.mkdir(parents=True)
+    (profile / "rootimg.sfs").touch()
+    world.options["hardware"] = {"files": str(tmp_path / "files")}
+    mgt1, = world.collective(1)
+    mgt1.run("nodegroupdefine", "compute", "deployment.pendingprofile={custom.os}")
+    mgt1.run("nodedefine d1 groups=compute custom.os=image deployment.apiarmed=continuous")
+    mgt1.run("nodedefine", "d2", "custom.os=image", "deployment.pendingprofile={custom.os}")
+    mgt1.run("nodedefine n1 groups=compute custom.os=el9")
+    backup = back_up(mgt1, "dump", tmp_path / "backup")
+    mgt1.run("noderemove d1,d2,n1")
+    mgt1.run("nodegroupremove compute")
+
+    assert DEPLOY + "nodeattrib 'n1' deployment.pendingprofile=el9" in collective(mgt1, "restore", backup).err
+    assert (mgt1.run("nodelist deployment.pendingprofile=image"), mgt1.run(PENDING)) == ("d1\nd2\n", "")
+    assert mgt1.run("nodelist deployment.apiarmed=continuous") == "d1\n"
+    mgt1.run("nodeattrib d1-d2 custom.os=other")
+    assert mgt1.run("nodelist deployment.pendingprofile=other") == "d1\nd2\n"
