@@ -113,6 +113,20 @@ def test_the_nodes_of_a_dead_member_are_spread_over_the_others(site3):
     holds_for(lambda: site3.counts() == {"mgt1": 32, "mgt3": 31}, 1, "nothing moves back")
 
 
+@pytest.mark.usefixtures("short_leases")
+def test_a_node_in_hundreds_of_groups_is_claimed_and_fails_over(site3):
+    site3.run("nodegroupdefine g[1-300]")
+    site3.run("nodegroupattrib everything collective.managercandidates=mgt2,mgt3")
+    site3.run("nodedefine n1-n4")
+    for first in (1, 101, 201):
+        site3.run("nodeattrib n1-n4 groups,=" + ",".join(f"g{first + i}" for i in range(100)))
+    claimed = site3.named("mgt2").collective("claim", "n1-n4")
+    assert claimed.rc == 0, claimed
+    site3.wait_counts({"mgt2": 4})
+    site3.named("mgt2").kill()
+    site3.wait_counts({"mgt3": 4})
+
+
 @pytest.mark.smoke
 def test_history_shows_who_moved_what_and_why(site3):
     site3.run("nodedefine n1-n3 collective.managercandidates=mgt1,mgt2,mgt3 collective.manager=mgt3")
