@@ -6,5 +6,6 @@ agent_libagent_a_SOURCES += \
 	%D%/history_sentence.c %D%/history_sentence.h \
 	%D%/json.c %D%/json.h \
 	%D%/json_text.c %D%/json_lines.h \
+	%D%/phase_file.c %D%/phase_file.h \
 	%D%/plain.c %D%/plain.h \
 	%D%/service_cfg.c %D%/service_cfg.h

@@ -94,7 +94,8 @@ void decide_standalone(const struct facts *f, enum finding_id id, struct finding
 {
 	struct finding *finding;
 
-	if (!f->standalone)
+	/* With the built-in etcd, the unfinished command makes the database. */
+	if (!f->standalone || (f->depends.unfinished && !f->etcd.external))
 		return;
 	finding = findings_add(list, id, f->name, 0, NULL);
 	if (f->depends.needs_restart || f->depends.reload_error)

@@ -122,9 +122,10 @@ struct dependencies {
 	const char *logs_stopped;		     /* their folder */
 	struct disk_facts log_disk;		     /* of confluent */
 	const char *setup_error, *setup_remedy;	     /* struct setup_rehearsal */
-	bool confluent_down;			     /* only with setup_error */
-	int closed_port;       /* confluent runs, but nothing listens at this port of it */
-	bool confluent_unused; /* it is installed, but not set up for the agent */
+	const char *unfinished; /* the `collective hardware` command that has to be repeated */
+	bool confluent_down;	/* only with setup_error */
+	int closed_port;	/* confluent runs, but nothing listens at this port of it */
+	bool confluent_unused;	/* it is installed, but not set up for the agent */
 	bool bridge_outdated;
 	size_t managed; /* nodes; only if confluent is unused */
 

@@ -14,6 +14,7 @@ static const char *gather_copy(struct gather *g, const char *text)
 {
 	return gather_nonempty(gather_keep(g, xstrdup(text)));
 }
+#include "wire/phase_file.h"
 
 void gather_standalone(struct gather *g, const struct first_access *access)
 {
@@ -23,12 +24,15 @@ void gather_standalone(struct gather *g, const struct first_access *access)
 	CLEANUP(conf_freep) struct conf *present = NULL;
 	struct conf_problems problems;
 	struct boot_units units;
+	struct phase_file phase;
 	struct err err = {""};
 
 	d->restored =
 		gather_keep(g, identity_find_restored(rt->identity, rt->conf->paths.config_dir));
 	etcd->external = !conf_own_etcd(rt->conf);
 	boot_units_check(rt->conf->paths.config_dir, !etcd->external, &units);
+	phase_file_unfinished(rt->conf->paths.config_dir, &phase);
+	d->unfinished = gather_copy(g, phase.command);
 	d->units_disabled = gather_copy(g, units.disabled);
 	d->units_masked = gather_copy(g, units.masked);
 	if (conf_load(&present, rt->config_path, false, &problems) < 0)

@@ -32,6 +32,7 @@
 #include "status/next_access.h"
 #include "status/next_start.h"
 #include "status/status.h"
+#include "wire/phase_file.h"
 
 #define PERIOD	  (10 * USEC_PER_SEC)
 #define AGAIN	  (2 * USEC_PER_SEC)
@@ -59,6 +60,7 @@ struct poll {
 		struct disk_facts disks[DISKS];
 		struct next_start_errors start;
 		struct setup_rehearsal setup;
+		struct phase_file phase;
 		struct boot_units units;
 		struct err hook_refused;
 		size_t hooks_refused;
@@ -222,6 +224,7 @@ static int poll_run(void *data, struct err *err UNUSED)
 	if (p->confluent_port)
 		setup_rehearse(p->folders[DISK_CONFIG], p->confluent_port, &p->found.setup);
 	boot_units_check(p->folders[DISK_CONFIG], p->folders[DISK_ETCD] != NULL, &p->found.units);
+	phase_file_unfinished(p->folders[DISK_CONFIG], &p->found.phase);
 	poll_hooks(p);
 	poll_roles(p);
 	p->found.confluent = setup_confluent_installed();
@@ -461,6 +464,7 @@ void local_files_facts(const struct local_files *f, struct facts *facts)
 	}
 	if (local_files_port_is_closed(f))
 		ret->closed_port = f->rt->conf->hardware.port;
+	ret->unfinished = gather_nonempty(f->found.phase.command);
 	ret->units_disabled = gather_nonempty(f->found.units.disabled);
 	ret->units_masked = gather_nonempty(f->found.units.masked);
 	ret->certificates[CERTIFICATE_ETCD] = f->certificates[PEM_CLIENT];

@@ -278,6 +278,10 @@ START_TEST(confluent)
 	d->setup_remedy = "collective hardware enable --yes";
 	d->confluent_down = true;
 	expect_finding("confluent_setup", "and does not work: the drop-in is missing");
+	d->unfinished = "collective hardware enable --feed";
+	expect_finding("hardware_unfinished", "has not finished on mgt1");
+	ck_assert_str_eq(
+		list.at[0].remedy, "On mgt1, repeat it: collective hardware enable --feed");
 	d->confluent_unused = true;
 	expect_finding("confluent_unused", "confluent is installed on mgt1");
 	ck_assert_int_eq(list.at[0].level, LEVEL_NOTICE);
