@@ -91,7 +91,7 @@ static int item_make_value(
 		if (item->action == ACCOUNT_REPLACE_BUT_PASSWORD)
 			json_set_str(
 				restored, ACCOUNT_HASH, json_text(json_get(old, ACCOUNT_HASH)));
-		if (item->kind == ACCOUNT_USER)
+		if (item->kind == ACCOUNT_USER && item->action != ACCOUNT_REPLACE_WITH_SECRETS)
 			accounts_keep_secrets(accounts, item->name, restored);
 		rc = account_merge(&record, restored, NULL, id, err);
 	}
@@ -105,20 +105,21 @@ static int item_make_value(
 	return 1;
 }
 
-/* Returns true if the update removes or replaces a secret of the present record. */
+/* Returns true if the change removes or replaces a secret of the present record. */
 static bool item_revokes(const struct accounts *accounts, const struct item *item)
 {
 	CLEANUP(json_wipep) json *old = NULL;
 	CLEANUP(json_freep) json *names = NULL;
+	const bool replaces = item->action == ACCOUNT_REPLACE_WITH_SECRETS;
 	const json *it;
 	int64_t revision;
 
-	if (item->kind != ACCOUNT_USER || item->action != ACCOUNT_UPDATE ||
+	if (item->kind != ACCOUNT_USER || (item->action != ACCOUNT_UPDATE && !replaces) ||
 		accounts_get(accounts, item->kind, item->name, &old, &revision, NULL) < 0)
 		return false;
 	names = user_secrets_revoked(old, item->attributes);
 	json_foreach (it, names) {
-		if (json_get(item->attributes, json_text(it)))
+		if (replaces || json_get(item->attributes, json_text(it)))
 			return true;
 	}
 	return false;

@@ -4,7 +4,8 @@
  * Each change is checked when it is added, and computed again from the copy when it is written, with a compare of its
  * key: of two changes of one user at the same time, neither is lost.
  *
- * Only ACCOUNT_UPDATE changes the secrets of an existing user, and it records a revocation (record/user_secrets.h).
+ * Only ACCOUNT_UPDATE and ACCOUNT_REPLACE_WITH_SECRETS change the secrets of an existing user, and they record a revocation
+ * (record/user_secrets.h).
  *
  * A user keeps its id. A new one gets that of its attributes if no other user has it, else a random one, because
  * confluent refuses an id that it has seen before.
@@ -26,6 +27,7 @@ enum account_action {
 	ACCOUNT_ADD,	 /* creates it unless it exists */
 	ACCOUNT_REPLACE, /* creates it, or replaces all attributes but the secrets */
 	ACCOUNT_REPLACE_BUT_PASSWORD,
+	ACCOUNT_REPLACE_WITH_SECRETS,
 };
 
 /* accounts must outlive the change and its plan. */

@@ -55,7 +55,7 @@ struct backup {
 	struct backup_options options;
 	struct backup_objects groups, nodes;
 	struct backup_object *present; /* is being filled; NULL: none, or it has a problem */
-	bool of_node, verbatim, has_deployments;
+	bool of_node, verbatim, present_data, has_deployments;
 	size_t list_len;	/* of the present node's groups, with commas */
 	char *name, *attribute; /* that are being read, for problems; NULL: none */
 	uint64_t bytes;
@@ -88,8 +88,14 @@ struct backup *backup_new(enum backup_mode mode)
 {
 	struct backup *backup = xcalloc(1, sizeof(*backup));
 
-	backup->mode = mode;
+	backup->present_data = mode == BACKUP_PRESENT;
+	backup->mode = backup->present_data ? BACKUP_REPLACE : mode;
 	return backup;
+}
+
+bool backup_is_present(const struct backup *backup)
+{
+	return backup->present_data;
 }
 
 void backup_set_options(
@@ -695,8 +701,9 @@ bool backup_deletes(const struct backup *backup, const struct backup_object *obj
 	if (object->partial)
 		return false;
 	/* A group with a noderange can't have attributes. Its former nodes get the state themselves. */
-	if (!object->dynamic && (comeback_is_state(name) || (backup->options.keep_managers &&
-								    text_eq(name, DB_MANAGER))))
+	if (!object->dynamic && comeback_is_state(name) && !backup->present_data)
+		return false;
+	if (!object->dynamic && backup->options.keep_managers && text_eq(name, DB_MANAGER))
 		return false;
 	return !backup->options.config || attribute_is_config(name);
 }

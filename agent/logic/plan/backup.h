@@ -17,7 +17,7 @@
  * which it has no value, except its state, and joins the groups that are missing or empty. No node gets a value that
  * it would inherit anyway. Existing groups stay as they are.
  *
- * Except with BACKUP_ADD, the deployment state of nodes and groups follows plan/backup_deployment.h.
+ * Except with BACKUP_ADD and BACKUP_PRESENT, the deployment state of nodes and groups follows plan/backup_deployment.h.
  *
  * A node gets its number from the backup, unless another node that stays in the database has that
  * number. Then it keeps its present number if that is free in the backup, or else gets a new one,
@@ -48,6 +48,7 @@ enum backup_mode {
 	BACKUP_REPLACE,	   /* replace objects that are in the backup, and delete all others */
 	BACKUP_ADD,	   /* add objects that the database does not have, and change no others */
 	BACKUP_FILL,	   /* the same, and add what existing nodes lack */
+	BACKUP_PRESENT, /* BACKUP_REPLACE with newer data: deployment state and users' secrets, too */
 };
 
 /* The changes of a whole object; any other is "ATTRIBUTE: OLD -> NEW". */
@@ -78,6 +79,8 @@ struct backup_options {
 };
 
 struct backup *backup_new(enum backup_mode mode);
+/* True: it was made with BACKUP_PRESENT. In all else its mode is BACKUP_REPLACE. */
+bool backup_is_present(const struct backup *backup);
 /* only: a noderange, or NULL. The backup is reduced to the nodes that it selects there, and to those of their groups
  * that the database lacks. */
 void backup_set_options(

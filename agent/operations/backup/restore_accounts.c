@@ -33,6 +33,8 @@ struct restore_accounts *restore_accounts_new(
 {
 	struct restore_accounts *r = xcalloc(1, sizeof(*r));
 
+	if (mode == BACKUP_PRESENT)
+		mode = BACKUP_REPLACE;
 	*r = (struct restore_accounts){.accounts = accounts,
 		.reader = reader,
 		.mode = mode == BACKUP_FILL ? BACKUP_ADD : mode,
@@ -352,12 +354,14 @@ static int read_account(struct restore_accounts *r, enum account_kind kind, cons
 		if (!attributes)
 			return 0;
 	}
-	if (kind == ACCOUNT_USER && account_check_name(kind, name, NULL) == 0)
+	if (backup_is_present(r->reader->backup))
+		action = ACCOUNT_REPLACE_WITH_SECRETS;
+	else if (kind == ACCOUNT_USER && account_check_name(kind, name, NULL) == 0)
 		keep_secrets(r, name, attributes);
 	rc = accounts_change_add(r->change, kind, name,
 		r->mode == BACKUP_ADD ? ACCOUNT_ADD : action, attributes, err);
 	if (rc > 0)
-		report_account(r, kind, name, attributes, action != ACCOUNT_REPLACE);
+		report_account(r, kind, name, attributes, action == ACCOUNT_REPLACE_BUT_PASSWORD);
 	if (rc == 0 && r->mode == BACKUP_ADD)
 		note_existing(r, kind, name, attributes);
 	else if (rc >= 0)

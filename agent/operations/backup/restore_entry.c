@@ -56,7 +56,8 @@ int restore_entry_open(const struct restore_reader *reader, const char *key, con
 {
 	size_t len = strlen(text);
 
-	if (reader->keys)
+	/* Such a backup has the collective's own secrets beside those of a confluent. */
+	if (reader->keys && !(backup_is_present(reader->backup) && seal_is_sealed(text, len)))
 		return restore_keys_open(reader->keys, key, text, ret, ret_len, err);
 	if (!seal_is_sealed(text, len))
 		return err_set(err, -EINVAL,

@@ -15,7 +15,8 @@ static const char *const modes[] = {[BACKUP_INTO_EMPTY] = "empty",
 	[BACKUP_MERGE] = "merge",
 	[BACKUP_REPLACE] = "replace",
 	[BACKUP_ADD] = "add",
-	[BACKUP_FILL] = "fill"};
+	[BACKUP_FILL] = "fill",
+	[BACKUP_PRESENT] = "present"};
 
 int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err)
 {
@@ -32,7 +33,8 @@ int restore_read_mode(const json *message, enum backup_mode *ret, struct err *er
 	}
 	return rc < 0 ? rc
 		      : err_set(err, -EINVAL,
-				"'mode' must be \"empty\", \"merge\", \"fill\", \"replace\" or "
+				"'mode' must be \"empty\", \"merge\", \"fill\", \"replace\", "
+				"\"present\" or "
 				"\"add\"");
 }
 
@@ -62,7 +64,7 @@ char *restore_report_status(enum backup_mode mode, bool dry_run, const struct re
 		mode == BACKUP_ADD ? "added" : "restored", n->nodes, PLURAL(n->nodes), n->groups,
 		PLURAL(n->groups));
 
-	if (mode != BACKUP_REPLACE)
+	if (mode != BACKUP_REPLACE && mode != BACKUP_PRESENT)
 		return TAKE(first);
 	return xasprintf("%s, deleted %zu node%s and %zu group%s", first, n->deleted_nodes,
 		PLURAL(n->deleted_nodes), n->deleted_groups, PLURAL(n->deleted_groups));
