@@ -287,3 +287,22 @@ void decide_confluent_starting(const struct facts *f, enum finding_id id, struct
 			findings_add(list, id, f->members[i].name, 0, NULL);
 	}
 }
+
+void decide_bmcs_out_of_reach(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		const struct member_facts *m = &f->members[i];
+
+		if (m->active && m->out_of_reach.nodes)
+			findings_add_named(list, id, m->name, m->out_of_reach.nodes,
+				m->out_of_reach.networks, m->out_of_reach.node);
+	}
+}
+
+void decide_bmcs_unprobed(const struct facts *f, enum finding_id id, struct findings *list)
+{
+	for (size_t i = 0; i < f->n_members; i++) {
+		if (f->members[i].active && f->members[i].unprobed)
+			findings_add(list, id, f->members[i].name, 0, NULL);
+	}
+}

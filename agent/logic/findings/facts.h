@@ -44,6 +44,12 @@ struct member_facts {
 	const char *outage;	/* why it can't drive hardware */
 	bool outage_failed;	/* hardware.delay has passed */
 	bool outage_starting;	/* confluent starts, or works again */
+	bool unprobed; /* it has just started, and does not know yet which BMCs it reaches */
+	/* As struct reach_loss. */
+	struct {
+		size_t nodes;
+		const char *node, *networks;
+	} out_of_reach;
 	enum etcd_role etcd_role;
 	enum etcd_state etcd_state;
 	const char *unreached;	  /* as in struct stopping_member */

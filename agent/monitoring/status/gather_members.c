@@ -16,6 +16,8 @@
 #include "core/release.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
+#include "failover/bmc_reach.h"
+#include "failover/reach_loss.h"
 #include "guard/client.h"
 #include "hardware/hardware.h"
 #include "health/health.h"
@@ -139,6 +141,22 @@ static void gather_drain(struct gather *g, struct member_facts *m)
 	m->stop_by = gather_nonempty(gather_keep(g, order_text(&part)));
 }
 
+static void gather_reach(struct gather *g, struct member_facts *m)
+{
+	CLEANUP(reach_record_done) struct reach_record record = {};
+	struct reach_loss loss;
+
+	if (!bmc_reach_read(member_replica(g->member), m->name, &record))
+		return;
+	m->unprobed = record.probing;
+	loss = reach_loss_of(&record);
+	if (!loss.nodes)
+		return;
+	m->out_of_reach.nodes = loss.nodes;
+	m->out_of_reach.node = gather_keep(g, xstrdup(loss.node));
+	m->out_of_reach.networks = gather_keep(g, xstrdup(loss.networks));
+}
+
 static void gather_member(struct gather *g, const struct roster_member *r, struct member_facts *m)
 {
 	const struct orders *orders = survivor_orders(g->survivor);
@@ -177,6 +195,7 @@ static void gather_member(struct gather *g, const struct roster_member *r, struc
 		m->address_missing = peers_address_missing(g->env->parts->peers, r->name);
 	gather_since(g, r, m);
 	gather_drain(g, m);
+	gather_reach(g, m);
 	if (r->is_active && !self && release_is_too_old(r->version))
 		m->too_old = r->version;
 }

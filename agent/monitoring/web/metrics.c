@@ -193,6 +193,11 @@ static void print_member_nodes(struct printer *p, const struct member_facts *m)
 	sample(p, "", LABELS("member", m->name), (double)m->nodes);
 }
 
+static void print_member_out_of_reach(struct printer *p, const struct member_facts *m)
+{
+	sample(p, "", LABELS("member", m->name), (double)m->out_of_reach.nodes);
+}
+
 static void print_member_failures(struct printer *p, const struct member_facts *m)
 {
 	const json *failed;
@@ -291,6 +296,9 @@ static const struct metric metrics[] = {
 		.help = "1 if the member's built-in etcd is in sync, 0 if it is behind or down."},
 	{"member_nodes", "gauge", .each = print_member_nodes,
 		.help = "Nodes that have the member as their manager."},
+	{"member_nodes_out_of_reach", "gauge", .each = print_member_out_of_reach,
+		.help = "Nodes whose network of BMCs answers other candidates, but not the "
+			"member."},
 	{"nodes", "gauge", print_nodes, NODES(all), .help = "Nodes in the database."},
 	{"unmanaged_nodes", "gauge", print_nodes, NODES(unmanaged),
 		.help = "Nodes that have candidates or a BMC, but no manager."},
