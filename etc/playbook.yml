@@ -55,12 +55,10 @@
     # `failed_when: false` would let it pass after its last try.
     latest: "{{ polled.stdout | default('{}', true) | from_json }}"
     warnings: "{{ latest.findings | rejectattr('silenced') | rejectattr('level', '==', 'notice') | list }}"
-    # A dark rack may make any member seem to fail, so nodes_failing proves nothing.
-    faults: "{{ warnings | rejectattr('id', '==', 'nodes_failing') | list }}"
     ready: >-
       {{ latest.quorum | default(false)
          and not latest.findings | selectattr('member', '==', inventory_hostname)
-             | selectattr('id', 'in', ['offline', 'outage', 'confluent_starting']) | list }}
+             | selectattr('id', 'in', ['offline', 'outage', 'confluent_starting', 'bmcs_unprobed']) | list }}
   tasks:
     # The blocks with an anchor (&) run again after the reboot of a service node.
     - &install
@@ -332,7 +330,7 @@
         - name: Wait until there is no warning about it
           ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
           vars:
-            its_own: "{{ faults | selectattr('member', '==', inventory_hostname) | rejectattr('id', '==', 'draining') | list }}"
+            its_own: "{{ warnings | selectattr('member', '==', inventory_hostname) | rejectattr('id', '==', 'draining') | list }}"
           register: polled
           changed_when: false
           failed_when: not ready or its_own | length > 0
@@ -354,7 +352,7 @@
           ansible.builtin.fail:
             msg:
               - "{{ inventory_hostname }} stays drained, and no further server is rebooted."
-              - "{{ faults | map(attribute='text') | list if latest.findings is defined else ansible_failed_result.msg | default('') }}"
+              - "{{ warnings | map(attribute='text') | list if latest.findings is defined else ansible_failed_result.msg | default('') }}"
               - "Repair it and repeat the run, or accept it as it is: collective undrain {{ inventory_hostname }} --stop"
 
 # An update of the system or an administrator asks for it with a file, which the reboot removes.
@@ -469,15 +467,17 @@
     - name: Take the server back
       block:
         # A fault that is known of another server is still news about this one, so the member is compared, too.
+        # BMCs that it can't reach count even if that was known.
         - name: Wait until the server works, and there is no new warning
           ansible.builtin.command: /usr/bin/collective status --wait --timeout 0 --json
           vars:
             former: "{{ (before.stdout | from_json).findings }}"
             known: "{{ former | map(attribute='id') | zip(former | map(attribute='member')) | map('join', ' ') | list }}"
-            found: "{{ faults | map(attribute='id') | zip(faults | map(attribute='member')) | map('join', ' ') | list }}"
+            found: "{{ warnings | map(attribute='id') | zip(warnings | map(attribute='member')) | map('join', ' ') | list }}"
+            cut_off: "{{ 'bmcs_out_of_reach ' + inventory_hostname in found }}"
           register: polled
           changed_when: false
-          failed_when: not ready or found | difference(known) | length > 0
+          failed_when: not ready or cut_off or found | difference(known) | length > 0
           until: polled is not failed
           retries: "{{ tries }}"
           delay: 5

@@ -76,7 +76,7 @@ struct planner_member {
 	bool shut_down; /* its server is, or is about to be; not before an outage of etcd */
 	enum outage_level outage; /* if active */
 	bool no_program;	  /* it has said that it has none for hardware */
-	bool failing; /* its work for nodes is: it keeps them, and gets only those that nobody else can take */
+	bool failing; /* its consoles or remote commands are: it keeps its nodes, and gets only those that nobody else can take */
 	usec_t gone_since; /* if not active; 0: always */
 	usec_t moved_at;   /* when nodes were last moved away because it was gone; 0: never */
 	/* The caller started when this member was gone already. gone_since is then when the caller

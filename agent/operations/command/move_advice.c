@@ -23,9 +23,8 @@ static void advice_add(
 	const struct command_env *env, const char *member, size_t nodes, json *warnings)
 {
 	CLEANUP(gather_done) struct gather status = {0};
-	CLEANUP(buf_done) struct buf numbers = BUF_INIT(4096);
 	CLEANUP(freep) char *text = NULL;
-	const char *reason = "most nodes that it has recently tried are failing";
+	const char *reason = "collective status has a warning about it";
 
 	status_decide(env->status, &status);
 	for (size_t i = 0; i < status.findings.n; i++) {
@@ -37,11 +36,8 @@ static void advice_add(
 		if (id == FINDING_CONFLUENT_SETUP || id == FINDING_CONFLUENT_PORT ||
 			id == FINDING_GUARD)
 			reason = f->text;
-		if (id == FINDING_CONSOLES_DOWN || id == FINDING_REQUESTS_FAILED)
-			(void)!buf_printf(&numbers, "; %s", f->text);
 	}
-	text = xasprintf("%s gets %zu node%s, although %s%s", member, nodes, nodes == 1 ? "" : "s",
-		reason, buf_cstr(&numbers));
+	text = xasprintf("%s gets %zu node%s, although %s", member, nodes, PLURAL(nodes), reason);
 	json_add_str(warnings, text);
 }
 

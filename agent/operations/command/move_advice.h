@@ -1,6 +1,6 @@
 /*
- * Warns before nodes move to a member whose own nodes mostly fail, or that resolves the names of their BMCs differently. These are
- * estimates, which a dark rack or a slow name server also causes, so they refuse nothing.
+ * Warns before nodes move to a member that lacks its guard or its port, or that resolves the names of their BMCs differently.
+ * Power commands may work there all the same, so this refuses nothing.
  */
 #ifndef COMMAND_MOVE_ADVICE_H
 #define COMMAND_MOVE_ADVICE_H
