@@ -132,8 +132,12 @@ static size_t status_missing(FILE *out, const json *answer, const char *ignored)
 	size_t n = 0;
 
 	json_foreach (it, json_at(answer, "findings")) {
-		if (answer_is_set(it, "silenced") || text_eq(answer_text(it, "level"), "notice") ||
-			findings_is_silenced(ignored, answer_text(it, "id")))
+		const char *id = answer_text(it, "id");
+		/* Whether a member works is not known before it has probed. */
+		const bool counts = !text_eq(answer_text(it, "level"), "notice") ||
+				    finding_find(id) == FINDING_BMCS_UNPROBED;
+
+		if (!counts || answer_is_set(it, "silenced") || findings_is_silenced(ignored, id))
 			continue;
 		n++;
 		if (out)

@@ -413,6 +413,13 @@ START_TEST(rows_about_members)
 	members[1].outage = "confluent has not loaded the database yet";
 	members[1].outage_starting = true;
 	expect_finding("confluent_starting", "ok", "confluent on mgt2 is starting");
+	site(3, 3);
+	members[1].unprobed = true;
+	expect_finding("bmcs_unprobed", "ok", "mgt2 has not probed the BMCs yet");
+	members[1].out_of_reach = (typeof(members[1].out_of_reach)){3, "n2", "10.1.3.0/24"};
+	expect_finding("bmcs_out_of_reach", "degraded",
+		"mgt2 can't reach the BMCs in 10.1.3.0/24, which answer another member: 3 nodes, "
+		"such as n2");
 }
 END_TEST
 
