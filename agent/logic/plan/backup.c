@@ -131,6 +131,8 @@ static void backup_object_done(struct backup_object *object)
 		backup_value_done(&object->state[i]);
 	free(object->values);
 	free(object->state);
+	free(object->checked_profile);
+	free(object->checked_arming);
 	free(object->name);
 	plan_names_done(&object->groups);
 }

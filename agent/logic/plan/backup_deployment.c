@@ -28,7 +28,7 @@ struct deciding {
 	const struct backup_options *options;
 	const struct db *db;
 	struct backup_object *object;
-	bool node, exists, report;
+	bool node, exists, checking, report;
 	char index[24]; /* the node's number in the backup; "": it gets another one */
 	/* former: if all of the backup came back. after: with what is decided so far. */
 	struct preview present, former, after;
@@ -162,6 +162,27 @@ static bool is_diskless(const struct deciding *d, const char *attribute, const c
 	return (!d->node && !*profile) || d->options->is_diskless(profile, d->options->site);
 }
 
+/* By the time a node is written, its restored groups may have made it diskless. That is not its present state. */
+static char *present_value(const struct deciding *d, const char *attribute)
+{
+	const bool pending = text_eq(attribute, DEPLOYMENT_PENDING);
+	char **checked = pending ? &d->object->checked_profile : &d->object->checked_arming;
+	struct preview_origin origin;
+	char *text = value_in(d, &d->present, attribute, &origin);
+
+	if (!d->node || (!pending && !text_eq(attribute, APIKEY_ARMED)))
+		return text;
+	if (d->checking) {
+		free(*checked);
+		*checked = xstrdup(text);
+	} else if (*checked && (origin.group || origin.expression) &&
+		   (pending ? is_diskless(d, attribute, text) : text_eq(text, "continuous"))) {
+		free(text);
+		text = xstrdup(*checked);
+	}
+	return text;
+}
+
 static void report_held(const struct deciding *d, const char *attribute)
 {
 	if (d->report)
@@ -174,7 +195,7 @@ static void decide_attribute(struct deciding *d, struct decision *decision)
 	const char *attribute = decision->attribute;
 	const struct backup_value *own = find_state(d->object, attribute);
 	struct preview_origin origin;
-	CLEANUP(secret_freep) char *present = value_in(d, &d->present, attribute, &origin);
+	CLEANUP(secret_freep) char *present = present_value(d, attribute);
 	CLEANUP(secret_freep) char *former = value_in(d, &d->former, attribute, &origin);
 
 	d->comeback.diskless = is_diskless(d, attribute, former);
@@ -345,6 +366,7 @@ void backup_decide_state(const struct backup *backup, const struct db *db,
 	d.after.arg = &d;
 	d.former = d.after;
 	d.former.edit = former_edit;
+	d.checking = report;
 	d.report = report && d.options->held;
 	d.exists = plan_find_object(db, node, object->name, &number);
 	lock = preview_text(&d.present, DEPLOYMENT_LOCK, NULL);

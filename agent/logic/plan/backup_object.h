@@ -28,6 +28,7 @@ struct backup_object {
 	struct backup_value *state; /* the deployment state of the backup, once it is set apart */
 	size_t n_state;
 	bool apart;
+	char *checked_profile, *checked_arming; /* in effect at the check; NULL: it is a group */
 	bool state_expressions; /* this group, or one before it, gets an expression as deployment state */
 	struct plan_names groups; /* of a node */
 	int64_t index;		  /* id.index; 0: none */

@@ -73,6 +73,8 @@ static const struct row {
 	{MEMBER N PENDING "=el9", GROUP G PENDING "=image " G ARMED "=continuous", G PENDING "=image !" G ARMED, "g: " ARMED},
 	{MEMBER N LOCK "=locked", GROUP G PENDING "=image", "!" G PENDING, "g: " PENDING},
 	{MEMBER G PENDING "=image " N PENDING "=", GROUP G PENDING "=image " JOINS, N PENDING "=image"},
+	{MEMBER, GROUP G PENDING "=image " G ARMED "=continuous " JOINS N PENDING "= " N ARMED "=",
+		G PENDING "=image " N PENDING "= " N ARMED "="},
 
 	/* An import is no way back. */
 	{"", NODE N PENDING "=el9 " N ARMED "=once", N PENDING "=el9 " N ARMED "=once", .mode = BACKUP_ADD},

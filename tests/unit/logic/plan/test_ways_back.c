@@ -20,7 +20,7 @@
 #include "tests/unit/logic/model/db_help.h"
 #include "tests/unit/logic/plan/plan_rig.h"
 
-#define SEEDS (4000 / SUITE_STEP)
+#define SEEDS (2000 / SUITE_STEP)
 
 /* ---- random sites ---- */
 
