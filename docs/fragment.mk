@@ -15,7 +15,7 @@ dist_reference_DATA = docs/reference/etcd.md docs/reference/findings.md docs/ref
 	docs/reference/confluent.md docs/reference/README.md docs/reference/platforms.md docs/reference/limits.md \
 	docs/reference/playbook.md \
 	docs/reference/failover.md docs/reference/check.md docs/reference/metrics.md docs/reference/following.md \
-	docs/reference/installers.md \
+	docs/reference/installers.md docs/reference/deployment-state.md \
 	docs/reference/included-hooks.md docs/reference/security.md docs/reference/backups.md docs/reference/undo.md \
 	docs/reference/builtin-etcd.md docs/reference/discovery.md
 internalsdir = $(docdir)/internals
