@@ -47,6 +47,7 @@ include agent/confluent/barrier/fragment.mk
 include agent/confluent/apikey/fragment.mk
 include agent/confluent/installers/fragment.mk
 include agent/confluent/consolelog/fragment.mk
+include agent/confluent/probe/fragment.mk
 include agent/confluent/wing/fragment.mk
 include agent/monitoring/status/fragment.mk
 include agent/monitoring/check/fragment.mk

@@ -179,6 +179,7 @@ static const struct service {
 	{SERVICE_PACE, .by_wing = wing_serve_pace},
 	{SERVICE_CONSOLE_LOG, .by_wing = wing_serve_console_log},
 	{SERVICE_FAILSAFE, .by_wing = wing_serve_failsafe},
+	{SERVICE_PROBES, .by_wing = wing_serve_probes},
 	{SERVICE_CONFLUENT, .by_wing = wing_serve_confluent},
 };
 
@@ -540,6 +541,7 @@ static void start_hardware(struct agent *agent, bool joined)
 	agent->parts.hardware = wing_hardware(agent->wing);
 	agent->parts.barrier = wing_barrier(agent->wing);
 	agent->parts.recorder = wing_recorder(agent->wing);
+	agent->parts.prober = wing_prober(agent->wing);
 	agent->parts.guard = wing_guard(agent->wing);
 	api_resources_set_hardware(agent->resources, hardware_api(agent->parts.hardware));
 }
@@ -567,6 +569,7 @@ static void agent_stop_member(struct agent *agent)
 	agent->parts.hardware = NULL;
 	agent->parts.barrier = NULL;
 	agent->parts.recorder = NULL;
+	agent->parts.prober = NULL;
 	agent->parts.guard = NULL;
 	wing_free(TAKE(agent->wing));
 	agent->local_env.channel = NULL;

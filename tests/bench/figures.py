@@ -31,6 +31,7 @@ SECTIONS = (
     Section("busy_undo", 900, "--nodes 100 --values 1000"),
     Section("hardware", 90, "--nodes 30 --requests 20 --rounds 1"),
     Section("members", 600, "--seconds 1 3 5"),
+    Section("probes", 600, "--members 5 --racks 10"),
     Section("cuts", 700, "--cuts 8 --mebibytes 1"),
     Section("connections", 400, "--clients 300", needs_confluent=True),
     Section("typed", 1800, "--nodes 100 --runs 1 --idle 1", needs_confluent=True),

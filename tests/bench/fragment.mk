@@ -6,7 +6,7 @@ EXTRA_DIST += tests/bench/commands.py tests/bench/common.py tests/bench/define.p
 	tests/bench/old_pyghmi.py tests/bench/redfish.py tests/bench/discovery.py tests/bench/preflight.py \
 	tests/bench/activities.py tests/bench/clients.py tests/bench/comparison.py tests/bench/faults.py \
 	tests/bench/rack_site.py tests/bench/racks.py tests/bench/undo.py tests/bench/cuts.py tests/bench/connections.py \
-	tests/bench/busy_undo.py tests/bench/typed.py tests/bench/consoles.py
+	tests/bench/busy_undo.py tests/bench/typed.py tests/bench/consoles.py tests/bench/probes.py
 EXTRA_PROGRAMS += tests/bench/bench_db tests/bench/bench_noderange
 CLEANFILES += bench.md tests/bench/bench_db tests/bench/bench_noderange
 tests_bench_bench_db_LDADD = $(AGENT_LIBS)
@@ -19,7 +19,7 @@ BENCH_RUN = COLLECTIVED='$(abs_builddir)/collectived' COLLECTIVE='$(abs_builddir
 	CONFLUENT='$(CONFLUENT)' PYTHONDONTWRITEBYTECODE=1 $(PYTHON)
 
 # Each of these runs the program of its name. Those up to bench-installing are the sections of `make bench`.
-BENCH_TARGETS = bench-define bench-shutdown bench-failover bench-nodes bench-undo bench-hardware bench-members \
+BENCH_TARGETS = bench-define bench-shutdown bench-failover bench-nodes bench-undo bench-hardware bench-members bench-probes \
 	bench-busy-undo bench-cuts bench-connections bench-typed \
 	bench-following bench-discovery bench-disturbances bench-racks bench-installing bench-commands bench-growth \
 	bench-own-etcd bench-writes

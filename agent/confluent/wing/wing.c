@@ -22,6 +22,7 @@
 #include "hardware/hardware.h"
 #include "installers/recorder.h"
 #include "member/member.h"
+#include "probe/prober.h"
 
 /* A confluent that hangs, or a member that is out of reach, delays a bulk write by no more than this. */
 #define PACE_TIMEOUT (3 * USEC_PER_SEC)
@@ -42,6 +43,7 @@ struct wing {
 	struct pipes *pipes;
 	struct apikey_server *apikey;
 	struct recorder *recorder;
+	struct prober *prober;
 	struct list console_logs; /* that other members are reading */
 };
 
@@ -268,6 +270,11 @@ int wing_serve_failsafe(struct wing *wing, const struct service_request *r, stru
 		wing->config.member, wing->config.history, r->stream, r->member, r->subject, err);
 }
 
+int wing_serve_probes(struct wing *wing, const struct service_request *r, struct err *err)
+{
+	return prober_accept(wing->prober, r->stream, err);
+}
+
 int wing_serve_confluent(struct wing *wing, const struct service_request *r, struct err *err)
 {
 	if (wing->pipes)
@@ -329,6 +336,7 @@ void wing_member_changed(struct wing *wing)
 	if (member_removed(wing->config.member))
 		hardware_drop_nodes(wing->hardware);
 	hardware_member_changed(wing->hardware);
+	prober_member_changed(wing->prober);
 	if (wing->follow)
 		servers_watch_changed(wing->servers);
 	else
@@ -395,6 +403,7 @@ struct wing *wing_new(const struct wing_config *config)
 	});
 	wing->recorder = recorder_new(rt->loop, config->member, config->history, config->orders,
 		rt->conf->hardware.socket);
+	wing->prober = prober_new(rt, config->member, config->channel);
 	wing_start_barriers(wing);
 	if (bridge_enabled(rt->conf))
 		wing_watch_servers(wing);
@@ -412,6 +421,7 @@ void wing_free(struct wing *wing)
 	incidents_done(&wing->incidents);
 	apikey_server_free(wing->apikey);
 	recorder_free(wing->recorder);
+	prober_free(wing->prober);
 	pipes_free(wing->pipes);
 	barrier_free(wing->barrier);
 	barrier_free(wing->pace);
@@ -435,6 +445,11 @@ struct barrier *wing_barrier(const struct wing *wing)
 struct recorder *wing_recorder(const struct wing *wing)
 {
 	return wing->recorder;
+}
+
+struct prober *wing_prober(const struct wing *wing)
+{
+	return wing->prober;
 }
 
 struct guard_client *wing_guard(const struct wing *wing)

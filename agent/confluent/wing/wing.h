@@ -1,6 +1,6 @@
 /*
  * struct wing: creates and connects all that a member runs for its confluent: the client of the guard, the barriers, the relay with
- * the supply of nodes, the pipes of the bridge, the server for the keys of nodes, and the record of installers.
+ * the supply of nodes, the pipes of the bridge, the server for the keys of nodes, the record of installers, and the prober of BMCs.
  */
 #ifndef WING_WING_H
 #define WING_WING_H
@@ -21,6 +21,7 @@ struct history;
 struct keyring;
 struct member;
 struct orders;
+struct prober;
 struct recorder;
 struct service_request;
 struct wing;
@@ -51,6 +52,7 @@ void wing_free(struct wing *wing);
 struct hardware *wing_hardware(const struct wing *wing);
 struct barrier *wing_barrier(const struct wing *wing);
 struct recorder *wing_recorder(const struct wing *wing);
+struct prober *wing_prober(const struct wing *wing);
 struct guard_client *wing_guard(const struct wing *wing);
 
 /* Call it after each change of the member, its orders or the guard. */
@@ -65,6 +67,7 @@ int wing_serve_barrier(struct wing *wing, const struct service_request *r, struc
 int wing_serve_pace(struct wing *wing, const struct service_request *r, struct err *err);
 int wing_serve_console_log(struct wing *wing, const struct service_request *r, struct err *err);
 int wing_serve_failsafe(struct wing *wing, const struct service_request *r, struct err *err);
+int wing_serve_probes(struct wing *wing, const struct service_request *r, struct err *err);
 int wing_serve_confluent(struct wing *wing, const struct service_request *r, struct err *err);
 /* These take connections to member.port, if confluent follows: of a node, and of confluent or a remote command. */
 void wing_take_node(int fd, void *arg);

@@ -16,6 +16,7 @@ agent_libagent_a_SOURCES += \
 	%D%/prng.h \
 	%D%/quorum.c %D%/quorum.h \
 	%D%/reach_state.h \
+	%D%/reach_verdict.c %D%/reach_verdict.h \
 	%D%/rekey.c %D%/rekey.h \
 	%D%/request.c %D%/request.h \
 	%D%/roster.c %D%/roster.h \

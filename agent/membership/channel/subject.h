@@ -21,6 +21,7 @@
 #define SERVICE_FINDINGS  "findings"  /* its own findings, tested now (command/roll_call.h) */
 #define SERVICE_CONFLUENT "confluent" /* a confluent that follows the agent (follow/pipes.h) */
 #define SERVICE_FAILSAFE  "failsafe"  /* whether it lacks quorum, too (follow/failsafe.h) */
+#define SERVICE_PROBES	  "probes"    /* the BMCs that answer it (probe/round.h) */
 #define SERVICE_VIDEO	  "video"     /* the video console of a node (hardware/video.h) */
 #define SERVICE_FORWARD	  "forward"   /* a stream for a third member (channel/forward.h) */
 

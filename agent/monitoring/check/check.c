@@ -26,6 +26,7 @@
 #include "installers/recorder.h"
 #include "io/loop.h"
 #include "member/member.h"
+#include "probe/prober.h"
 #include "status/parts.h"
 #include "status/status.h"
 #include "wire/json.h"
@@ -414,7 +415,7 @@ static void connections_free(struct connections *c)
 /* ---- answering a question ---- */
 
 /*
- * struct check_answer: the inspection of this server and, beside it, a new connection to each other member.
+ * struct check_answer: the inspection of this server and, beside it, a new connection to each other member and probes of BMCs.
  */
 
 #define ANSWERS_MAX 64
@@ -428,6 +429,8 @@ struct check_answer {
 	json *report;
 	json *unreached; /* NULL: the question is not "full" */
 	bool connecting;
+	struct prober_test *probes;
+	char *reach; /* their result */
 	struct {
 		struct loop_defer *slice; /* NULL: it is another question */
 		char *manager;
@@ -450,6 +453,8 @@ void check_answer_cancel(struct check_answer *a)
 	offers_free(a->offers);
 	json_free(a->report);
 	json_free(a->unreached);
+	prober_test_cancel(a->probes);
+	free(a->reach);
 	loop_defer_free(a->names.slice);
 	free(a->names.manager);
 	json_free(a->names.found);
@@ -463,7 +468,7 @@ static void answer_continue(struct check_answer *a)
 	check_answer_fn *done = a->done;
 	void *arg = a->stream ? a->stream : a->arg;
 
-	if (a->request || a->offers || a->connecting)
+	if (a->request || a->offers || a->connecting || a->probes)
 		return;
 	report = TAKE(a->report);
 	json_remove(report, "opened");
@@ -474,6 +479,7 @@ static void answer_continue(struct check_answer *a)
 			env->parts->hardware ? hardware_version(env->parts->hardware) : NULL);
 		json_set_bool(report, "followed", check_is_followed(a->check));
 		json_set_str(report, "silence", env->rt->conf->status.silence);
+		json_set_str(report, "reach", a->reach);
 	}
 	check_answer_cancel(a);
 	done(report, arg);
@@ -532,6 +538,15 @@ static void answer_connect(struct check_answer *a, usec_t time)
 	else if (!check->connections)
 		check->connections = connections_new(check->env.rt->loop, check->env.parts,
 			time + USEC_PER_SEC - CHANNEL_TIMEOUT, answers_on_connections, check);
+}
+
+static void answer_on_probed(const char *record, void *arg)
+{
+	struct check_answer *a = arg;
+
+	a->probes = NULL;
+	a->reach = xstrdup_null(record);
+	answer_continue(a);
 }
 
 /* Adds nothing if the list may lack a member, whose keys would then be reported. */
@@ -619,10 +634,16 @@ static int answer_begin_files(
 	json_set(order, "folders", json_clone(folders));
 	json_set_number(order, "entries", MAX(0, MIN(entries, ENTRIES_MAX)));
 	a->request = inspector_ask(a->check->questions, order, timeout, answer_on_inspected, a);
-	if (full && report_flag(question, "local"))
+	if (!full)
+		return 0;
+	if (report_flag(question, "local")) {
 		a->unreached = json_new_object();
-	else if (full)
-		answer_connect(a, timeout);
+		return 0;
+	}
+	answer_connect(a, timeout);
+	if (a->check->env.parts->prober)
+		a->probes = prober_test(
+			a->check->env.parts->prober, timeout + USEC_PER_SEC, answer_on_probed, a);
 	return 0;
 }
 

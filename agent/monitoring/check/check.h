@@ -6,8 +6,9 @@
  *     {"service":"check","seconds":8,"full":true,"folders":[""],"entries":200}
  *     {"service":"names","seconds":8,"manager":"mgt2"}      see check/name_survey.h
  *
- * The answer is the report of check/inspect.h. With "full" it also has "version", "confluent", "silence", and "unreached":
- * {MEMBER:WHY}, which is not tested if the question has "local". With "no_offers" (check/offers.h) the member takes no part in
+ * The answer is the report of check/inspect.h. With "full" it also has "version", "confluent", "silence", "unreached":
+ * {MEMBER:WHY}, and "reach", the text of a record (record/reach_record.h) from probes that were sent now. The last two are not
+ * tested if the question has "local". With "no_offers" (check/offers.h) the member takes no part in
  * deployment.
  *
  * Where confluent is set up, the cheap tests also run every CHECK_PERIOD, and their problems are findings of

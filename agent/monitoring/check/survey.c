@@ -18,10 +18,12 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "database/database.h"
+#include "failover/reach_loss.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "noderange/natsort.h"
+#include "record/reach_record.h"
 #include "status/share.h"
 
 struct surveyed {
@@ -70,7 +72,8 @@ enum needs {
 	NEEDS_FILES,
 	NEEDS_SERVERS,
 	NEEDS_PENDING,
-	NEEDS_NAMES
+	NEEDS_NAMES,
+	NEEDS_PROBES
 };
 
 /* The rows of a test are neighbours in the table of findings. */
@@ -96,6 +99,8 @@ static const struct test {
 		FINDING_PENDING_HTTPS},
 	{"names", "the candidates of a node resolve the name of its BMC alike", NEEDS_NAMES,
 		FINDING_NAMES_UNKNOWN, FINDING_NAMES_LATE},
+	{"bmcs", "each candidate reaches the BMCs that another one reaches", NEEDS_PROBES,
+		FINDING_BMCS_OUT_OF_REACH, FINDING_BMCS_OUT_OF_REACH},
 };
 
 static const char *or_empty(const char *text)
@@ -136,6 +141,20 @@ static void judge_connections(
 	}
 }
 
+static void judge_probes(const struct surveyed *m, struct findings *list)
+{
+	const char *value = or_empty(report_text(m->report, "reach"));
+	CLEANUP(reach_record_done) struct reach_record record = {};
+	struct reach_loss loss;
+
+	if (!reach_record_decode(&record, value, strlen(value)))
+		return;
+	loss = reach_loss_of(&record);
+	if (loss.nodes)
+		findings_add_named(list, FINDING_BMCS_OUT_OF_REACH, m->name, loss.nodes,
+			loss.networks, loss.node);
+}
+
 static void judge_member(
 	const struct check_survey *s, const struct surveyed *m, struct findings *list)
 {
@@ -155,6 +174,7 @@ static void judge_member(
 			findings_add(list, (enum finding_id)id, m->name, s->seconds, details[id]);
 	}
 	judge_connections(s, m, list);
+	judge_probes(m, list);
 	for (size_t i = before; i < list->n; i++)
 		list->at[i].silenced =
 			findings_is_silenced(report_text(m->report, "silence"), list->at[i].id);
@@ -226,9 +246,14 @@ static bool finding_counts(const struct finding *f)
 static const char *test_skipped(const struct check_survey *s, const struct test *test)
 {
 	bool confluent = false;
+	size_t probing = 0;
 
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n; i++) {
 		confluent |= report_flag(s->members[i].report, "serves");
+		probing += report_text(s->members[i].report, "reach") != NULL;
+	}
+	if (test->needs == NEEDS_PROBES)
+		return probing > 1 ? NULL : "fewer than two members probe";
 	if (test->needs == NEEDS_PENDING)
 		return pending_count(s->pending) ? NULL : "no node is pending";
 	if (test->needs == NEEDS_NAMES)
@@ -256,7 +281,7 @@ static void answer_add_test(json *results, const struct check_survey *s, const s
 		silenced |= own && f->silenced;
 		if (test->needs == NEEDS_PENDING)
 			incomplete |= id == FINDING_QUORUM || id == FINDING_UNKNOWN;
-		if (test->needs == NEEDS_NAMES)
+		if (test->needs == NEEDS_NAMES || test->needs == NEEDS_PROBES)
 			incomplete |= id == FINDING_UNCHECKED && !skipped;
 		else if ((id == FINDING_UNCHECKED || id == FINDING_FILES_UNREADABLE) &&
 			 test->needs != NEEDS_NOTHING)

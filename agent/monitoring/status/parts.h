@@ -17,6 +17,7 @@ struct member_parts {
 	struct channel *channel;
 	struct barrier *barrier;
 	struct recorder *recorder;
+	struct prober *prober;
 	struct hardware *hardware;
 	struct guard_client *guard;
 	struct join_listener *join_listener;

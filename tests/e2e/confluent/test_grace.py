@@ -9,6 +9,7 @@ from harness.confluent.real import since
 from harness.faults import shipped
 from harness.member.findings import wait_finding, wait_no_finding
 from harness.member.guard import boottime
+from harness.member.probing import set_probing
 from harness.releases import released
 
 pytestmark = [pytest.mark.confluent, pytest.mark.essential, pytest.mark.needs("root")]
@@ -115,6 +116,10 @@ def test_a_bridge_that_is_too_old_is_a_finding(site):
     server = site.servers[1]
     with shipped.terminated("bridge", server):
         server.helper_program = released.require("0.5.0")[0]
+        # It would refuse the id. The running agent does not read the file again.
+        set_probing(server.agent, True)
+        server.agent.write_config()
+        set_probing(server.agent, False)
     try:
         wait_finding(server.agent, "bridge_outdated")
         site.serving()

@@ -242,7 +242,7 @@ class Administrator:
 
         port = 13080 + len(self.done)
         url = f"http://127.0.0.1:{member.host.relay(port)}/metrics"
-        member.config["status"] = {"listen": f"127.0.0.1:{port}"}
+        member.config["status"]["listen"] = f"127.0.0.1:{port}"
         member.write_config()
         member.process.signal(signal.SIGHUP)
         wait_until(is_served, "the listener to have its new address")

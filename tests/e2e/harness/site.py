@@ -21,6 +21,7 @@ from .confluent.confluents import followers
 from .etcd import detached, keyspace
 from .etcd.hosting import BuiltIn
 from .member.agent import SANITIZER_REPORT
+from .member.probing import set_probing
 from .network.networks import Loopback, Namespaces
 from .network.proxy import Network
 
@@ -29,14 +30,15 @@ KEEP = bool(os.environ.get("E2E_KEEP"))
 
 
 class Site:
-    """ttl: member.ttl in seconds. env: variables for all agents. options: sections of options for all agents."""
+    """ttl: member.ttl in seconds. env: variables for all agents. probes: see member/probing.py.
+    options: sections of options for all agents."""
 
-    def __init__(self, etcd=BuiltIn(), network=None, confluent=DEFAULT, ttl=None, env=(), **options):
+    def __init__(self, etcd=BuiltIn(), network=None, confluent=DEFAULT, ttl=None, env=(), probes=False, **options):
         self.hosting = etcd
         self.confluents = followers() if confluent is DEFAULT else confluent
         self.network = network or (Namespaces() if self.confluents and self.confluents.needs_wire else Loopback())
         self._ttl = ttl
-        self.env = dict(env)
+        self.env, self.probes = dict(env), probes
         self.options = {"etcd": dict(etcd.options), **options}
         self.agents, self.servers = [], []
         self.tokens, self.notes = [], []
@@ -89,6 +91,7 @@ class Site:
         """A further agent, standalone. `prepare` is called with it before its start."""
         made = self.hosting.make_agent(self, title, **kwargs)
         made.env.update(self.env)
+        set_probing(made, self.probes)
         self.agents.append(made)
         if prepare:
             prepare(made)

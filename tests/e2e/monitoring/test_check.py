@@ -55,7 +55,7 @@ def start(make_site, etcd, **kwargs):
     site.confluents.start()
     assert results(wait_ok(site.agents[0])) == {
         "members": "ok", "programs": "ok", "files": "skipped", "initialize": "skipped", "images": "skipped",
-        "services": "skipped", "pending": "skipped", "names": "skipped"}
+        "services": "skipped", "pending": "skipped", "names": "skipped", "bmcs": "skipped"}
     site.confluents.deploy()
     return site
 

@@ -10,6 +10,7 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.member.findings import PROMPTLY, findings, wait_finding, wait_no_finding
+from harness.member.probing import set_silence
 
 
 def wait_check(member, status, line):
@@ -22,7 +23,7 @@ def wait_check(member, status, line):
 
 
 def silence(member, ids):
-    member.config["status"] = {"silence": ids}
+    set_silence(member, ids)
     member.write_config()
     member.process.signal(signal.SIGHUP)
 

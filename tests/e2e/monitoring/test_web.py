@@ -26,6 +26,7 @@ from harness.confluent.hardware import managed, with_programs
 from harness.etcd.hosting import External
 from harness.manual.browser import DIRECT, Browser
 from harness.member.findings import wait_finding, wait_no_finding
+from harness.member.probing import set_silence
 
 RULES = os.path.join(TOP, "etc/prometheus-alerts.yml")
 MARKUP = "<img src=x onerror=alert(1)> <b>\"new\" & 'disks'</b></script>"
@@ -96,7 +97,7 @@ def make_servers(shared_site):
     members = with_programs(world, "--any")
     managed(members, 6)
     for member in members:
-        member.config["status"] = {"silence": "guard"}  # the site has none
+        set_silence(member, "guard")  # the site has none
         listen(member)
     yield members
     for program in world.hardware.values():

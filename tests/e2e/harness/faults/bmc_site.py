@@ -99,7 +99,7 @@ def start(make_site, size=3, last_release=(), **arguments):
     for program in ("ipmi_sim", "nft"):
         if not shutil.which(program):
             missing(f"{program} is not installed")
-    site = make_site(network=Namespaces(), confluent=followers(prepare), **arguments)
+    site = make_site(network=Namespaces(), confluent=followers(prepare), probes=True, **arguments)
     site.start_servers(size)
     site.run("nodedefine probe")
     site.confluents.identify("probe")

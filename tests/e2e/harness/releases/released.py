@@ -18,6 +18,7 @@ from ..base.required import missing
 from ..etcd.cluster import Etcd
 from ..etcd.etcdclient import b64
 from ..member.agent import AGENT, COMMAND
+from ..member.probing import set_probing
 
 RELEASED = os.environ.get("RELEASED")
 FOLDER = os.path.join(E2E, "released")
@@ -171,6 +172,10 @@ def use_released(agent, released=True, release=LAST):
         agent.program, agent.command = require(release)
     else:
         agent.program, agent.command = AGENT, COMMAND
+    # A release that does not probe refuses the finding's id.
+    set_probing(agent, released or agent.world.probes)
+    if released:
+        agent.write_config()
     return agent
 
 

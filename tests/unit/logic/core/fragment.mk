@@ -1,4 +1,4 @@
-UNIT_TESTS += %D%/test_core %D%/test_departure %D%/test_etcd_version %D%/test_failover %D%/test_handover %D%/test_home %D%/test_outage %D%/test_planner %D%/test_rekey %D%/test_rekey_world %D%/test_release %D%/test_server_verdict %D%/test_stopping %D%/test_voters
+UNIT_TESTS += %D%/test_core %D%/test_departure %D%/test_etcd_version %D%/test_failover %D%/test_handover %D%/test_home %D%/test_outage %D%/test_planner %D%/test_reach_verdict %D%/test_rekey %D%/test_rekey_world %D%/test_release %D%/test_server_verdict %D%/test_stopping %D%/test_voters
 %C%_test_core_SOURCES = %D%/test_core.c %D%/test_coord.c %D%/test_core.h %D%/test_leader.c \
 	%D%/test_lease.c %D%/test_membership.c %D%/test_rig.c %D%/test_roster.c %D%/test_sm.c \
 	%D%/test_start_delay.c %D%/test_tenure.c

@@ -1,0 +1,1 @@
+UNIT_TESTS += %D%/test_probe
