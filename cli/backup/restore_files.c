@@ -296,13 +296,16 @@ static int check_file(const char *path, bool yaml, size_t max, struct err *err)
 	return rc;
 }
 
-/* The path of NAME.json, or that of NAME.yaml if the folder has only this. The caller frees it. */
+/* As dump_files_path(), or the path of NAME.yaml if the folder has only this. */
 static char *restore_files_path(const char *folder, const char *name)
 {
-	CLEANUP(freep) char *path = file_join(folder, name);
-	CLEANUP(freep) char *yaml = dump_files_yaml_path(path);
+	CLEANUP(freep) char *path = dump_files_path(folder, name);
+	CLEANUP(freep) char *yaml = NULL;
 
-	return !file_exists(path) && file_exists(yaml) ? TAKE(yaml) : TAKE(path);
+	if (!path || file_exists(path))
+		return TAKE(path);
+	yaml = dump_files_yaml_path(path);
+	return file_exists(yaml) ? TAKE(yaml) : TAKE(path);
 }
 
 static int restore_files_read_json(
@@ -365,7 +368,7 @@ static bool has_file(const char *folder, const char *name)
 {
 	CLEANUP(freep) char *path = restore_files_path(folder, name);
 
-	return file_exists(path);
+	return path && file_exists(path);
 }
 
 /* The time of a file does not tell which of two is meant, because a copy or a checkout changes it. */
@@ -448,7 +451,8 @@ int restore_files_read(struct restore_files *ret, const char *folder, struct err
 			"%s/%s is not a backup: it has neither nodes nor nodegroups", folder, name);
 	if (rc == 0 && has_file(folder, DUMP_GLOBALS))
 		rc = restore_files_read_json(folder, DUMP_GLOBALS, SMALL_MAX, &ret->globals, err);
-	if (restore_files_read_json(folder, DUMP_COLLECTIVE, SMALL_MAX, &ret->members, NULL) < 0)
+	if (has_file(folder, DUMP_COLLECTIVE) && restore_files_read_json(folder, DUMP_COLLECTIVE,
+							 SMALL_MAX, &ret->members, NULL) < 0)
 		json_free(TAKE(ret->members));
 	ret->view = !config && restore_is_view(ret->main, ret->members);
 	ret->of_confluent = ret->view || (!config && is_of_confluent(ret));

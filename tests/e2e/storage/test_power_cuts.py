@@ -23,7 +23,7 @@ from harness.manual.typist import Room
 from harness.member.backup import change_key, collective, load
 from harness.site import Site
 
-pytestmark = [pytest.mark.needs("root"), pytest.mark.usefixtures("short_leases")]
+pytestmark = pytest.mark.needs("root")
 
 SECRET = "custom.nodesecret.bios"
 DEFINE = f"nodedefine before {SECRET}=sesame"
@@ -51,7 +51,7 @@ def state_file(member, name):
 
 
 @pytest.fixture(name="member")
-def make_member(world):
+def make_member(short_leases, world):
     """It has n1 in its cache, and has saved which etcd it follows."""
     member, _ = world.found(prepare=own_disk)
     member.run("nodedefine n1")

@@ -32,7 +32,8 @@ class RenameGate:
     @contextlib.contextmanager
     def cut_at(self, when, disk, then=lambda: None, keep_journal=True):
         """when: the number of the rename in this block, from 1, or the end of its new name. then: kills the programs,
-        so that none sees an error of its disk. Yields an object whose `name` is that of the rename, once it is cut."""
+        so that none sees an error of its disk; but kill a machine afterwards, because unmounting its overlay syncs.
+        Yields an object whose `name` is that of the rename, once it is cut."""
         cut = types.SimpleNamespace(name=None, error=None)
 
         def serve():

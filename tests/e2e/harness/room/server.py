@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 
 from .. import EVENTUALLY
@@ -124,6 +125,10 @@ class Boot(confluent_machine.Server):
             glob.glob(f"/sys/fs/cgroup/*/{self.group}/cgroup.freeze")
         pathlib.Path(path).write_text(str(int(frozen)), "ascii")
 
+    def kill_frozen(self):
+        os.kill(int(self._first_process()), signal.SIGKILL)
+        self.freeze(False)
+
 
 class Server:
     """`boot` is None while it is off. `system` and `data` are its `disks`. `logs` is a small one of its own, which only
@@ -166,11 +171,18 @@ class Server:
             boot.names.close()
 
     def cut_power(self, keep_journal):
-        """As power_off(), but what was not synced is lost. See Disk.cut()."""
-        self.power_off()
+        """As power_off(), but what was not synced is lost; see Disk.cut(). The disks fail first, because the end of the
+        machine unmounts its overlay, which syncs them."""
+        if not self.boot:
+            return
         self.room.note(f"the disks of {self} lose what was not synced")
+        with self.room.links_down([self.host], self.room.wire.hosts):
+            self.boot.freeze(True)
+            for disk in self.disks:
+                disk.cut(keep_journal)
+            self.boot.kill_frozen()
+            self.power_off()
         for disk in self.disks:
-            disk.cut(keep_journal)
             disk.restart()
 
     def shut_down(self):
