@@ -418,26 +418,23 @@ def test_an_operation_survives_a_cut_at_each_rename(sites, tmp_path, kind):
 
 
 @pytest.mark.takes(10)
-@pytest.mark.parametrize("way", ["--password-file", pytest.param("--for-confluent", marks=pytest.mark.slow)])
-def test_a_dump_replaces_another_as_a_whole(world, disk, tmp_path, way):
-    def options(name):
-        return ["--password-file", str(tmp_path / name)]
-
-    def dump(name, *args, **kwargs):
+@pytest.mark.parametrize("old, new", [("--for-confluent", "--unprotected"),
+                                      pytest.param("--unprotected", "--for-confluent", marks=pytest.mark.slow)])
+def test_a_dump_replaces_another_as_a_whole(world, disk, tmp_path, old, new):
+    """The keys of neither kind open the secrets of the other."""
+    def dump(name, way, **kwargs):
         member.run(f"nodeattrib n1 {SECRET}={name} location.room={name}")
-        return member.collective("dump", str(folder), "--force", *args, **kwargs)
+        return member.collective("dump", str(folder), "--force", way, **kwargs)
 
     member, _ = world.found()
     member.run("nodedefine n1")
     backups, gate, seen = disk(tmp_path / "disk"), RenameGate(tmp_path), set()
     folder = backups.folder / "dump"
-    for name in ("old", "new"):
-        (tmp_path / name).write_text(f"the {name} password\n")
     for number in itertools.count(1):
-        assert dump("old", *options("old")).rc == 0
+        assert dump("old", old).rc == 0
         assert not list(folder.glob("*.part"))
         with gate.cut_at(number, backups) as cut:
-            answer = dump("new", *(options("new") if way == "--password-file" else [way]), env=gate.env)
+            answer = dump("new", new, env=gate.env)
         if not cut.name:
             assert answer.rc == 0, answer
             backups.cut()
@@ -446,8 +443,7 @@ def test_a_dump_replaces_another_as_a_whole(world, disk, tmp_path, way):
         name = "new" if '"new"' in (folder / "main.json").read_text() else "old"
         assert name == "new" or answer.rc != 0
         member.run(f"nodeattrib n1 {SECRET}=spoiled")
-        protected = name == "old" or way == "--password-file"
-        collective(member, "restore", str(folder), "--merge", "--yes", *(options(name) if protected else []))
+        collective(member, "restore", str(folder), "--merge", "--yes")
         assert collective(member, "secret", "get", "n1", SECRET).out == f"{name}\n"
         if not cut.name:
             break
