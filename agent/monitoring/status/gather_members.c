@@ -30,6 +30,7 @@
 #include "member/member.h"
 #include "noderange/natsort.h"
 #include "peers/peers.h"
+#include "probe/prober.h"
 #include "record/history.h"
 #include "record/orders.h"
 #include "status/stop_voters.h"
@@ -146,9 +147,12 @@ static void gather_reach(struct gather *g, struct member_facts *m)
 	CLEANUP(reach_record_done) struct reach_record record = {};
 	struct reach_loss loss;
 
+	/* A member writes its record a moment after it has registered, and scripts ask the member itself. */
+	if (text_eq(m->name, g->facts.name) && g->facts.quorum)
+		m->unprobed = prober_is_starting(g->env->parts->prober);
 	if (!bmc_reach_read(member_replica(g->member), m->name, &record))
 		return;
-	m->unprobed = record.probing;
+	m->unprobed |= record.probing;
 	loss = reach_loss_of(&record);
 	if (!loss.nodes)
 		return;
