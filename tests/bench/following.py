@@ -1,7 +1,7 @@
-"""What the loss of a member and a restart cost a real confluent: as a follower of the agent, and in its own collective
-mode, one after the other; a row of a Markdown table for each. It needs root, iproute2, openssl, ipmi_sim, and in
-CONFLUENT a folder with what confluent's packages install in /opt/confluent. Options are the defaults, except that the
-hold-down and the start delay are off: they would delay a failure that follows another one.
+"""What the loss of a member, its loss of the BMCs, and a restart cost a real confluent: as a follower of the agent, and
+in its own collective mode, one after the other; a row of a Markdown table for each. It needs root, iproute2, openssl,
+ipmi_sim, and in CONFLUENT a folder with what confluent's packages install in /opt/confluent. Options are the defaults,
+except that the hold-down and the start delay are off: they would delay a failure that follows another one.
 
 Three servers are network namespaces on a bridge. Everything runs in namespaces of this program, and ends with it.
 
@@ -9,7 +9,10 @@ Each member manages a third of the nodes. Of each third, eight nodes have a simu
 between them. Thousands of simulators would take more processor time than all that is measured. Power *works* when
 the confluents of both other members list no node of the lost member any more, and after that one request at the socket
 that commands use has returned the power state of its eight nodes. Their consoles are *logged* from the moment
-at which the last of the eight printed the first line that is in the log of another member."""
+at which the last of the eight printed the first line that is in the log of another member.
+
+A lost route is measured once, because timers decide its time. Only the eight nodes can move then: the BMCs of the
+others answer no member."""
 
 import argparse
 import base64
@@ -34,6 +37,7 @@ NAMES = ("mgt1", "mgt2", "mgt3")
 NETWORK = "10.77.0"
 GATEWAY = f"{NETWORK}.254"  # this program's address among the servers
 BMCS = 8  # for each member
+BMC_NETWORK = f"{NETWORK}.96/27"
 TIMEOUT = 300  # seconds, for anything
 
 GROUP = {
@@ -347,6 +351,25 @@ class Site:
             print(error, file=sys.stderr)
         return power, consoles
 
+    def lose_route(self, lost):
+        """As lose(), if the server only loses its route to the BMCs. Nobody uses them until the nodes have moved."""
+        other = next(server for server in self.servers if server is not lost)
+        nodes = self.samples[lost.name]
+        run("ip", "-n", lost.name, "route", "add", "unreachable", BMC_NETWORK)
+        began = time.monotonic()
+        power = consoles = math.inf
+        try:
+            wait_until(lambda: all(other.manager(node) != lost.name for node in nodes),
+                       "the move", deadline=TIMEOUT, every=0.2)
+            moved = time.monotonic()
+            wait_until(lambda: power_works(other.socket, nodes), "power", deadline=TIMEOUT, every=0.1)
+            power = time.monotonic() - began
+            consoles = wait_until_logged(self.folder, nodes, moved, TIMEOUT) - began
+        except Timeout as error:
+            print(error, file=sys.stderr)
+        run("ip", "-n", lost.name, "route", "delete", "unreachable", BMC_NETWORK)
+        return power, consoles
+
     def bring_back(self, lost):
         low, high = self.shares[lost.name]
         lost.power_on()
@@ -385,7 +408,9 @@ def measure(kind, folder, nodes, bmcs, runs):
                 lost = choice[-1 - number % len(choice)]
                 losses[leads].append(site.lose(lost))
                 print(f"{kind.__name__}: losses {losses}, restarts {restarts}", file=sys.stderr)
-        return [cell([one[column] for one in results]) for results in (*losses.values(), restarts) for column in (0, 1)]
+        site.bring_back(lost)
+        measured = *losses.values(), restarts, [site.lose_route(site.servers[1])]
+        return [cell([one[column] for one in results]) for results in measured for column in (0, 1)]
     except BaseException:
         site.print_logs()
         raise
@@ -409,7 +434,8 @@ def main():
     bmcs = start_bmcs(args.inside)
     header("", "from a member's loss of power until power works for its nodes", "until their consoles are logged",
            "power, if it had etcd's leader", "consoles, in that case",
-           "longest wait of a request", "the same during a restart")
+           "longest wait of a request", "the same during a restart",
+           "from a member's loss of its route to the BMCs until power works", "consoles, in that case")
     for mode, title, kind in (("agent", "with the agent", Member), ("own", "confluent's own mode", Server)):
         if args.only in (None, mode):
             row(f"{title}, {args.nodes:,} nodes", *measure(kind, args.inside, args.nodes, bmcs, args.runs))

@@ -16,7 +16,7 @@ from harness.room.work import Work
 pytestmark = [pytest.mark.confluent, pytest.mark.needs("root")]
 
 SEED = int(os.environ.get("FAULT_SEED", "1"))
-ROUNDS = int(os.environ.get("FAULT_ROUNDS", "34"))  # about one turn for each event
+ROUNDS = int(os.environ.get("FAULT_ROUNDS", "37"))  # about one turn for each event
 ROOMS = 3  # that share the rounds
 EVENTS = [text.strip() for text in os.environ.get("FAULT_EVENTS", "").split(";") if text.strip()]
 # The end of the log covers only the last wait, so a report begins with these lines of all rounds.
@@ -66,6 +66,11 @@ def test_going_back_does_no_harm(room):
 @pytest.mark.takes(300)
 def test_the_claims_hold_after_a_power_cut(room):
     play(room, ["power-cut@1 ~10"])  # of all servers
+
+
+@pytest.mark.takes(1000)
+def test_only_a_member_that_has_lost_bmcs_hands_their_nodes_over(room):
+    play(room, ["dark-rack@1 stop@4 ~1", "lost-vlan@1 stop@2 ~1", "lost-route@3 stop@3 ~1"])
 
 
 @pytest.mark.takes(1300)

@@ -39,7 +39,7 @@ def metrics(server):
 def start_with_metrics(new_site, **arguments):
     """Returns when each agent has seen its consoles connected."""
     site = results.start(new_site, status={"listen": f"127.0.0.1:{free_port()}"}, **arguments)
-    wait_until(lambda: all("collective_consoles 2" in metrics(one) for one in site.servers), "all to know their consoles")
+    wait_until(lambda: all("collective_consoles 2" in metrics(one) for one in site.servers), "the consoles")
     return site
 
 

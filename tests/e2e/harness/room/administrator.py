@@ -22,7 +22,7 @@ COMMAND = re.compile(r"(?:: |[Rr]un )((?:systemctl|collective|collectived|cd|cho
                      r"(?:[,;] |\. [A-Z]|\. $|$| \(|\)| on | there)")
 SERVER = r"((?:mgt|sn)\d+)"
 # These only show something, or are for a server that is lost for good, which none is.
-NO_REMEDY = re.compile(r"collective (show|status|check|plan|etcdctl alarm|rescue|delete)|systemctl status")
+NO_REMEDY = re.compile(r"collective (show|status|check|plan|on --here|etcdctl alarm|rescue|delete)|systemctl status")
 
 # Remedies that are not a command, and what an administrator types for them. Other words need nothing that the end of an
 # event has not done already, such as freeing up space.
@@ -93,8 +93,7 @@ def action_for(room, advice):
     place, *_ = re.findall(rf"\b[Oo]n {SERVER}", advice.text)[-1:] + there + [advice.place]
     server = next((one for one in room.running if one.name == place), None)
     lines = [line for words, line in WORDS.items() if re.search(words, advice.text)]
-    lines += [line for line in COMMAND.findall(re.sub(r"Try on another member: .*?\. ", "", advice.text))
-              if not NO_REMEDY.match(line)]
+    lines += [line for line in COMMAND.findall(advice.text) if not NO_REMEDY.match(line)]
     # This one asks for confirmation.
     lines = [re.sub(r"hardware enable$", "hardware enable --yes", line) for line in lines]
     return (server, lines[0]) if server and lines else None

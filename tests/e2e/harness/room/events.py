@@ -15,8 +15,10 @@ from ..base.small_disk import fill
 from ..base.wait import wait_until
 from ..confluent.real import BMC_PASSWORD, BMC_USER, CONFLUENT
 from ..deployment.installer import together
-from . import administrator
+from ..deployment.real_nodes import ip
+from . import administrator, reach
 from .server import TEMPLATE
+from .site import NODES, RACKS
 from .use import NO_DEPLOYMENT
 from .work import Day
 
@@ -85,14 +87,20 @@ def cut_power(room, server, chance):
 
 
 @contextlib.contextmanager
-def without_bmcs(room, servers):
+def failing_requests(servers):
+    """The stand-in for confluent talks to no BMC, so it has to be told."""
     markers = [] if CONFLUENT else [one.system / "root/etc/confluent/follower/no-bmcs" for one in servers]
     for marker in markers:
         marker.touch()
-    with room.links_down([one.host for one in servers], [one for one in room.wire.hosts if one.name.startswith("bmc")]):
-        yield
+    yield
     for marker in markers:
         marker.unlink(missing_ok=True)
+
+
+@contextlib.contextmanager
+def without_bmcs(room, servers):
+    with failing_requests(servers), room.links_down([one.host for one in servers], room.bmc_hosts(NODES)):
+        yield
 
 
 @contextlib.contextmanager
@@ -262,7 +270,7 @@ change("no-manager", "nodeattrib n1 collective.manager=")
 change("mistyped-address", "nodegroupattrib compute bmc={nod}-bmc", "nodegroupattrib compute bmc={node}-bmc")
 change("wrong-password", "nodegroupattrib compute bmcpass=wrong",
        f"nodegroupattrib compute bmcpass={BMC_PASSWORD}", real=True)
-change("dark-rack", "nodedefine dark[1:12] bmc=10.77.0.{n1+200} console.method=ipmi hardwaremanagement.method=ipmi "
+change("uncabled-rack", "nodedefine dark[1:12] bmc=10.77.0.{n1+200} console.method=ipmi hardwaremanagement.method=ipmi "
        f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD} "
        "collective.manager={server} collective.managercandidates={server} "
        "&& { nodepower dark[1:12]; :; }", "noderemove dark[1:12]", real=True)
@@ -552,6 +560,35 @@ def _(room, server, _chance):
 @event("lost-bmcs")
 def _(room, server, _chance):
     with without_bmcs(room, [server]):
+        yield
+
+
+@event("lost-route", alone=True)
+def _(room, server, _chance):
+    routes = [f"unreachable {host.ip}" for host in room.bmc_hosts(NODES)]
+    before = reach.managers(room)
+    ip(server.host, *(f"route add {route}" for route in routes))
+    with failing_requests([server]):
+        reach.judge_handover(room, server, NODES, before)
+        yield
+    ip(server.host, *(f"route delete {route}" for route in routes))
+
+
+@event("lost-vlan", alone=True)
+def _(room, server, chance):
+    head, rack, before = head_for(room, server), chance.choice(RACKS[:2]), reach.managers(room)
+    with room.links_down([head.host], room.bmc_hosts(rack)):
+        reach.judge_handover(room, head, rack, before)
+        yield
+
+
+@event("dark-rack", alone=True)
+def _(room, _server, _chance):
+    """It is the service node's. A few dark nodes among working ones would leave the status OK, as they should."""
+    before = reach.managers(room)
+    with failing_requests([room.service_node]), \
+            room.links_down([one.host for one in room.members], room.bmc_hosts(RACKS[-1])):
+        reach.judge_calm(room, before)
         yield
 
 

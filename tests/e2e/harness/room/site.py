@@ -1,7 +1,7 @@
 """The site of the machine room: three heads and a service node, each a booted machine with confluent.
 
 All servers, the BMCs and the users are on the wire. The heads also have a campus network, with their default route.
-/var/lib/confluent is shared by FUSE. With CONFLUENT, confluent, its BMCs and Apache are real, and with RELEASE the
+/var/lib/confluent is shared by FUSE. With CONFLUENT, confluent and Apache are real, and with RELEASE the
 agent comes from the package. Otherwise the servers have the stand-in for confluent, and the build."""
 
 import contextlib
@@ -16,7 +16,7 @@ from ..base.disk import enter_own_mounts
 from ..base.process import Process
 from ..base.required import missing
 from ..base.wait import holds_for, wait_until
-from ..confluent.real import BMC_PASSWORD, BMC_USER, CONFLUENT
+from ..confluent.real import BMC_PASSWORD, BMC_USER
 from ..deployment.installer import together
 from ..deployment.real_nodes import ip
 from ..machines.confluent_machine import Room
@@ -25,7 +25,8 @@ from ..network.netns import Host
 from ..network.second_network import CAMPUS
 from .server import CONFLUENT_UID, Server
 
-NODES = [f"n{number}" for number in range(1, 9)]  # the last two are the rack of the service node
+NODES = [f"n{number}" for number in range(1, 9)]
+RACKS = NODES[0:6:2], NODES[1:6:2], NODES[6:]  # each head has a node in the first two; the last is the service node's
 USER, PASSWORD = "alice", "Secret-of-alice-1"
 
 
@@ -124,8 +125,7 @@ class MachineRoom(Room):
 
     def boot(self):
         self.provide_agent(f"{self.folder}/built")
-        if CONFLUENT:
-            self.addresses |= {f"{node}-bmc": self.bmc() for node in NODES}
+        self.addresses |= {f"{node}-bmc": self.bmc() for node in NODES}
         for name in ("mgt1", "mgt2", "mgt3", "sn1"):
             self.members.append(self.new_server(name, name != "sn1"))
         self.publish_names()
@@ -142,6 +142,8 @@ class MachineRoom(Room):
         boot.type(f"nodegroupdefine compute console.method=ipmi hardwaremanagement.method=ipmi bmc={{node}}-bmc "
                   f"bmcuser={BMC_USER} bmcpass={BMC_PASSWORD}")
         boot.type(f"nodedefine {','.join(NODES)} groups=compute && nodedefine probe")
+        for number, rack in enumerate(RACKS, 1):
+            boot.type(f"nodeattrib {','.join(rack)} location.rack={number}")
         boot.type("nodedefine boots[1:4] deployment.apiarmed=continuous deployment.profile=tiny")
         boot.request("create", "/users/", {"name": USER, "role": "Administrator", "password": PASSWORD})
         boot.type(self.assignment())
@@ -163,6 +165,10 @@ class MachineRoom(Room):
         text = "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in self.addresses.items())
         for server in self.members:
             (server.system / "root/etc/hosts").write_text(text, "ascii")
+
+    def bmc_hosts(self, nodes):
+        addresses = {self.addresses[f"{node}-bmc"] for node in nodes}
+        return [host for host in self.wire.hosts if host.ip in addresses]
 
     @contextlib.contextmanager
     def links_down(self, some, others):
