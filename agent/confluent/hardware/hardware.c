@@ -424,6 +424,7 @@ static void hardware_watch_outcomes(struct hardware *hardware)
 	hardware->outcomes = outcome_watch_new(&(struct outcome_watch_config){
 		.rt = hardware->config.rt,
 		.database = hardware->config.database,
+		.prober = hardware->config.prober,
 		.follows = hardware_is_followed(hardware),
 		.has_consoles = hardware_on_has_consoles,
 		.changed = hardware_on_troubled,

@@ -21,6 +21,7 @@ struct link_stream;
 struct member;
 struct orders;
 struct outcome_report;
+struct prober;
 struct relay_totals;
 struct sm_info;
 
@@ -35,6 +36,7 @@ struct hardware_config {
 	struct member *member;
 	const struct orders *orders;
 	struct guard_client *guard_client; /* behind `guard` */
+	const struct prober *prober;
 };
 
 /* Everything must outlive it. */

@@ -19,6 +19,7 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "model/db.h"
+#include "probe/prober.h"
 #include "trust/seal.h"
 #include "wire/frame.h"
 #include "wire/json.h"
@@ -204,12 +205,15 @@ void outcome_watch_answer(struct outcome_watch *w, const char *path, const struc
 	}
 }
 
-/* A failure says nothing about a BMC whose address or credentials have changed since. */
+/* A failure says nothing about a BMC whose network has come back since, or whose address or credentials have changed. */
 static void watch_review_failure(struct outcome_watch *w, const struct db *db, uint32_t node)
 {
 	const char *name = db_node_name(db, node);
 	const uint64_t login = outcomes_failed_login(w->outcomes, name);
+	const usec_t returned_at = prober_returned_at(w->config.prober, name);
 
+	if (returned_at)
+		outcomes_note_return(w->outcomes, name, returned_at);
 	if (login && login != watch_login_sum(w, db, node, false))
 		outcomes_forget_request(w->outcomes, name);
 }

@@ -12,11 +12,13 @@
 struct api_database;
 struct frame;
 struct outcome_watch;
+struct prober;
 struct runtime;
 
 struct outcome_watch_config {
 	const struct runtime *rt;
 	const struct api_database *database;
+	const struct prober *prober;
 	bool follows; /* the program is a confluent that follows; the logs of another one are not known */
 	/* True: confluent is in service, and allowed to have its consoles. */
 	bool (*has_consoles)(void *arg);

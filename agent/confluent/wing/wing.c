@@ -372,6 +372,7 @@ static void wing_start_hardware(struct wing *wing)
 	};
 
 	wing->feed_guard = (struct feed_guard){wing_on_arm_guard, wing_on_disarm_guard, wing};
+	wing->prober = prober_new(config->rt, config->member, config->channel);
 	wing->hardware = hardware_new(&(struct hardware_config){
 		.rt = config->rt,
 		.channel = config->channel,
@@ -380,6 +381,7 @@ static void wing_start_hardware(struct wing *wing)
 		.member = config->member,
 		.orders = config->orders,
 		.guard_client = wing->guard,
+		.prober = wing->prober,
 		.supply_new = wing->servers ? follow_supply : NULL,
 		.supply_arg = &follow,
 	});
@@ -403,7 +405,6 @@ struct wing *wing_new(const struct wing_config *config)
 	});
 	wing->recorder = recorder_new(rt->loop, config->member, config->history, config->orders,
 		rt->conf->hardware.socket);
-	wing->prober = prober_new(rt, config->member, config->channel);
 	wing_start_barriers(wing);
 	if (bridge_enabled(rt->conf))
 		wing_watch_servers(wing);
@@ -421,13 +422,13 @@ void wing_free(struct wing *wing)
 	incidents_done(&wing->incidents);
 	apikey_server_free(wing->apikey);
 	recorder_free(wing->recorder);
-	prober_free(wing->prober);
 	pipes_free(wing->pipes);
 	barrier_free(wing->barrier);
 	barrier_free(wing->pace);
 	servers_watch_free(wing->servers);
 	barrier_free(wing->polls);
 	hardware_free(wing->hardware);
+	prober_free(wing->prober);
 	guard_client_free(wing->guard);
 	free(wing);
 }
