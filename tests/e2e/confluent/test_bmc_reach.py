@@ -79,7 +79,7 @@ def test_a_lost_route_moves_the_nodes_although_nobody_uses_them(new_site):
     with site.lost_route(mgt2):
         wait_moved(site, writes, ["a2", "b2", "c2", "d2"])
         assert site.managed_by(mgt2) == ["vm2"]
-        assert mgt1.agent.collective("status").rc != 0
+        wait_finding(mgt1.agent, "bmcs_out_of_reach", "mgt2")
         site.serving()
         assert site.power_errors(mgt2, "a,b") == {}
         writes = site.manager_writes()
