@@ -116,8 +116,7 @@ struct dependencies {
 	const char *hardware_error; /* unless an outage has it */
 	usec_t hardware_error_age;
 	const char *failing_node,
-		*failing_error; /* an example, if most of the recently tried nodes fail */
-	bool failing_node_moved;
+		*failing_error; /* an example, if most nodes have stopped working */
 	const char *consoles_down, *requests_failed; /* with the counts and the noderange */
 	const char *logs_stopped;		     /* their folder */
 	struct disk_facts log_disk;		     /* of confluent */

@@ -63,7 +63,7 @@ def test_nodes_that_have_stopped_working_are_reported_until_they_leave(new_site)
         errors = results.power_errors(mgt1)
         assert sorted(errors) == ["n2", "n5"]
         finding = wait_finding(mgt3.agent, "nodes_failing", "mgt2")
-        assert finding["text"] == f"most nodes that mgt2 has recently tried are failing, such as n2: {errors['n2']}"
+        assert finding["text"] == f"most nodes that have worked on mgt2 are failing, such as n2: {errors['n2']}"
         assert "nodepower n2" in finding["remedy"]
         assert {"collective_bmcs_tried 2", "collective_bmcs_failed 2"} <= metrics(mgt2)
         numbers = wait_finding(mgt1.agent, "requests_failed", "mgt2")
