@@ -58,7 +58,8 @@ def count_due(site: Site, member: Server) -> int:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--members", type=int, default=50, help="from 4 to 100")
-    parser.add_argument("--racks", type=int, default=500, help="of 40 nodes; at least as many as members")
+    parser.add_argument("--racks", type=int, default=500, help="at least as many as members")
+    parser.add_argument("--places", type=int, default=40, choices=range(1, 64), metavar="N", help="nodes in a rack")
     parser.add_argument("--seconds", type=float, default=64, help="for each row; a loss is found within 45")
     parser.add_argument("--everywhere", action="store_true", help="all members are candidates of all racks")
     args = parser.parse_args()
@@ -66,10 +67,10 @@ def main() -> None:
         parser.error("give 4 to 100 members, and from as many to 500 racks")
     racks = range(1, args.racks + 1)
     with default_site() as site:
-        bmcs = ProbedBmcs(site, args.racks, 40)
+        bmcs = ProbedBmcs(site, args.racks, args.places)
         members = build(site, bmcs, args.members, args.everywhere)
         time.sleep(args.seconds / 2)  # the caches are written, and the leader plans
-        header(f"{40 * args.racks:,} nodes in {args.racks} networks, {args.members} members",
+        header(f"{args.places * args.racks:,} nodes in {args.racks} networks, {args.members} members",
                "packets of the busiest member (1/s)", "packets to the busiest BMC (1/s)", "writes to etcd",
                "busiest agent (% of a core)", "median agent (% of a core)")
         measure(site, bmcs, members, "all BMCs answer", args.seconds)
