@@ -42,6 +42,7 @@
 #include "core/planner.h"
 #include "core/roster.h"
 #include "failover/node_scan.h"
+#include "failover/reach_loss.h"
 #include "io/clock.h"
 #include "member/member.h"
 #include "member/registry.h"
@@ -92,6 +93,7 @@ enum empty_reason {
 	EMPTY_OFFLINE,
 	EMPTY_DRAINING,
 	EMPTY_OUTAGE,
+	EMPTY_REACH,
 	EMPTY_UNNAMED,
 	EMPTY_UNNAMED_BY_UNMANAGED,
 	EMPTY_NAMED_BY_UNMANAGED,
@@ -107,6 +109,8 @@ static const char *const reasons[EMPTY_REASONS][2] = {
 		"they are being drained; collective undrain ends that"},
 	[EMPTY_OUTAGE] = {"it can't drive hardware; collective show says why",
 		"they can't drive hardware; collective show says why"},
+	[EMPTY_REACH] = {"it is not known to reach their BMCs",
+		"they are not known to reach their BMCs"},
 	[EMPTY_UNNAMED] = {"no node names it as a candidate; add it to "
 			   "collective.managercandidates",
 		"no node names them as candidates; add them to collective.managercandidates"},
@@ -136,6 +140,8 @@ static enum empty_reason notes_reason(const struct notes *notes, uint32_t member
 	const struct node_scan_named *named = node_scan_named(notes->scan);
 	const struct planner_member *m = planner_member(planner, member);
 	bool wanted = bitset_has(notes->assign ? &named->by_unmanaged : &named->by_managed, member);
+	CLEANUP(freep)
+	char *loss = reach_loss_describe(m->name, node_scan_reach(notes->scan, member));
 
 	/* It is intended that a member gets no nodes that prefer another one, or that were not selected. */
 	if (!wanted && (notes->partial || bitset_has(&named->by_preferring, member)))
@@ -149,6 +155,8 @@ static enum empty_reason notes_reason(const struct notes *notes, uint32_t member
 		return EMPTY_DRAINING;
 	if (m->outage != OUTAGE_NONE)
 		return EMPTY_OUTAGE;
+	if (loss)
+		return EMPTY_REACH;
 	if (wanted)
 		return notes->limited ? EMPTY_LIMIT : EMPTY_TOO_FEW;
 	if (notes->assign)
@@ -240,8 +248,12 @@ static json *rebalance_notes(const struct rebalance *r)
 {
 	struct notes notes = {r->scan, r->assign, r->noderange != NULL, .list = json_new_array()};
 	const struct node_scan_gaps *gaps = node_scan_gaps(r->scan);
+	CLEANUP(freep) char *lacks = move_advice_reach(r->scan, NULL);
 	size_t max = (size_t)r->max;
 
+	if (lacks)
+		command_note(
+			notes.list, "%s, which limits the moves; see collective status", lacks);
 	if (gaps->ignored)
 		command_note(notes.list,
 			CANDIDATES_PREFERRED " of %s%s is ignored: it is not a candidate",
