@@ -64,21 +64,46 @@ static char *names_text(const char **names, size_t n)
 	return buf_take(&b);
 }
 
-/* The names stand before a quote, so that they are public. Without a quote their place is a matter of punctuation: a
- * sentence that has a colon already gets them in parentheses before it. The caller frees the text and *public_text. */
+/* Returns the place in a row's template for the names in parentheses: before its colon, or else behind the subject if a detail
+ * follows, which may have any punctuation. NULL: they end the sentence. */
+static const char *place_of_names(const struct finding_parts *parts)
+{
+	const char *subject = NULL;
+	bool has_detail = false;
+
+	for (const char *at = parts->sentence; *at; at++) {
+		if (text_starts(at, ": "))
+			return at;
+		if (text_starts(at, "{member}"))
+			subject = at + strlen("{member}");
+		has_detail |= text_starts(at, "{detail=");
+		if (*at == '{')
+			at = strchr(at, '}');
+	}
+	return has_detail && *parts->detail ? subject : NULL;
+}
+
+/* The names stand before a quote, so that they are public. The caller frees the text and *public_text. */
 static char *plural_text(const struct finding *f, size_t n, const char *names, char **public_text)
 {
-	CLEANUP(freep) char *sentence = finding_plural(f, n);
-	const char *stale = f->stale ? FINDING_STALE : "";
-	const char *colon = strstr(sentence, ": ");
+	const char *template = f->parts.sentence, *stale = f->stale ? FINDING_STALE : "";
+	const char *place = f->public_text ? NULL : place_of_names(&f->parts);
+	CLEANUP(freep) char *with_names = NULL;
+	CLEANUP(freep) char *sentence = NULL;
+	struct finding named = *f;
 
+	if (place) {
+		with_names =
+			xasprintf("%.*s (%s)%s", (int)(place - template), template, names, place);
+		named.parts.sentence = with_names;
+	}
+	sentence = finding_plural(&named, n);
 	if (f->public_text) {
 		*public_text = xasprintf("%s (%s)", sentence, names);
 		return xasprintf("%s%s%s", *public_text, f->parts.quote, stale);
 	}
-	if (colon)
-		return xasprintf(
-			"%.*s (%s)%s%s", (int)(colon - sentence), sentence, names, colon, stale);
+	if (place)
+		return xasprintf("%s%s", sentence, stale);
 	return xasprintf("%s%s: %s", sentence, stale, names);
 }
 

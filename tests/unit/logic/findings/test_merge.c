@@ -70,7 +70,9 @@ START_TEST(each_verb_after_the_members_is_in_the_plural)
 	add((enum finding_id)_i, 1, 2, "a detail");
 	merge();
 	verb = text_after(lines.at[0].text, "2 members ");
-	if (verb && *verb != '(')
+	if (verb && *verb == '(')
+		verb = text_after(verb, "(mgt1, mgt2) ");
+	if (verb)
 		ck_assert_msg(verb[strcspn(verb, " ") - 1] != 's', "%s", lines.at[0].text);
 }
 END_TEST
@@ -111,7 +113,7 @@ static const struct {
 		"start with it (mgt1, mgt2): its line 3",
 		NULL},
 	{FINDING_MEMBER_PORT, "mgt3: timeout",
-		"2 members can't reach port 2/tcp of mgt3 (mgt1, mgt2): timeout",
+		"2 members (mgt1, mgt2) can't reach port 2/tcp of mgt3: timeout",
 		"Check that collectived is running there, and allow the port in the firewall"},
 	{FINDING_HARDWARE, "a value", "2 members (mgt1, mgt2): a value", NULL},
 	/* Its detail is only in the remedy. */

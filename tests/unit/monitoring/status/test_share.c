@@ -69,8 +69,8 @@ START_TEST(what_was_last_known_says_so_in_the_plural)
 	findings_add(&list, FINDING_CONFIG_RESTART, "mgt3", 0, "member.ttl");
 	findings_merge(&list, &lines);
 	ck_assert_uint_eq(lines.n, 2);
-	ck_assert_str_eq(lines.at[0].text, "2 members need a restart to apply the new value of "
-					   "member.ttl (as last known): mgt1, mgt2");
+	ck_assert_str_eq(lines.at[0].text, "2 members (mgt1, mgt2) need a restart to apply the "
+					   "new value of member.ttl (as last known)");
 }
 END_TEST
 
