@@ -77,7 +77,8 @@ static const struct link_stream_ops peers_call_ops = {
 static void peers_call_on_answer(int rc, const char *why, const struct buf *answer, void *arg)
 {
 	struct peers_call *call = arg;
-	bool there = rc == 0 || rc == -EREMOTEIO || rc == -ECONNABORTED || rc == -EFBIG;
+	bool there = rc == 0 || rc == -EREMOTEIO || rc == -ECONNABORTED || rc == CHANNEL_DELETED ||
+		     rc == -EFBIG;
 	const struct err first = call->why;
 
 	call->stream = NULL;

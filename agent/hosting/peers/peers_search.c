@@ -69,7 +69,7 @@ static void peers_on_bundle(struct peers_call *call, int rc, const char *why)
 	struct err err = {""};
 
 	/* A member that has refused the connection may know that this one was deleted. */
-	if (peers->config.deleted && channel_says_deleted(peers->config.channel, rc, why))
+	if (peers->config.deleted && rc == CHANNEL_DELETED)
 		peers->config.deleted(why, peers->config.arg);
 	if (rc < 0)
 		log_debug("etcd", "%s has no bundle for this server: %s", call->member, why);

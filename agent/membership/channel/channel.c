@@ -33,10 +33,6 @@
 /* A part of CHANNEL_TIMEOUT, so that the text says what has taken so long. */
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define FORWARDERS_MAX	16
-/* The end of a refusal, with the collective's id. Its epoch follows. These words are protocol and must not change: an END has
- * no room for a code that the last release would not show to people, or take for a part of the epoch. */
-#define DELETED_FROM "it was deleted from the collective "
-#define DELETED	     DELETED_FROM "%s, epoch "
 /* Members with quorum try an offline member several times within this time. */
 #define UNKNOWN_MEMBER_KEPT (120 * USEC_PER_SEC)
 
@@ -69,6 +65,7 @@ struct peer {
 	bool accepted;			/* the other member has connected */
 	bool linked;			/* the link has the connection */
 	bool greeted;
+	bool says_deleted; /* it has refused this server as one that is not in its collective */
 	bool any_forwarder; /* until it is greeted, it has only streams that another member can forward as well */
 	bool probe; /* of either side: it ends after the hellos */
 	channel_probe_fn *probed;
@@ -180,6 +177,21 @@ static int peer_on_open(struct link_stream *stream, const json *subject, struct 
 	return config->ops.open(stream, from, subject, err, config->arg);
 }
 
+/* A server that is in another collective now has kept its key, and so has one that goes on with an etcd that was given up.
+ * Neither knows the present members. */
+static int peer_on_refused(const json *facts, void *arg)
+{
+	struct peer *peer = arg;
+	const char *collective = json_text(json_get(facts, "deleted_from"));
+	int64_t epoch;
+
+	peer->says_deleted = collective != NULL;
+	if (text_eq(collective, peer->channel->collective) &&
+		json_i64(facts, "epoch", &epoch, NULL) == 0 && epoch >= peer->channel->config.epoch)
+		return CHANNEL_DELETED;
+	return -ECONNABORTED;
+}
+
 /* Keeps why a connection has failed. An orderly end, also that of the other agent, is none. */
 static void peer_on_closed(int rc, const char *why, void *arg)
 {
@@ -191,7 +203,7 @@ static void peer_on_closed(int rc, const char *why, void *arg)
 	if (!peer->greeted || rc == -ETIMEDOUT)
 		peer_set_failed(peer, true);
 	/* A member sends its hello first to everybody whose key it knows. */
-	if (peer->probed && rc == -ECONNABORTED && !strstr(why, DELETED_FROM))
+	if (peer->probed && rc == -ECONNABORTED && !peer->says_deleted)
 		TAKE(peer->probed)(-ENOKEY, why, NULL, peer->arg);
 	else if (peer->probed)
 		TAKE(peer->probed)(rc ? rc : -ECONNRESET, why, NULL, peer->arg);
@@ -226,6 +238,7 @@ static struct peer *peer_new(
 		.hello = peer_on_hello,
 		.open = accepted ? peer_on_open : NULL,
 		.closed = peer_on_closed,
+		.refused = peer_on_refused,
 	};
 	struct peer *peer = xcalloc(1, sizeof(*peer));
 
@@ -597,6 +610,7 @@ void channel_accept(struct channel *channel, struct stream *stream)
 {
 	struct channel_member member = {.name = ""};
 	char key[PRIVKEY_HASH_LEN + 1];
+	CLEANUP(json_freep) json *facts = NULL;
 	struct err why = {""};
 	struct peer *peer;
 	bool known = peer_key(stream, key, NULL) == 0 &&
@@ -611,7 +625,13 @@ void channel_accept(struct channel *channel, struct stream *stream)
 	channel_note_stranger(channel, stream);
 	if (channel->config.ops.has_present_registry &&
 		channel->config.ops.has_present_registry(channel->config.arg)) {
-		err_set(&why, 0, "%s does not recognize this server as a member: " DELETED "%u",
+		facts = json_new_object();
+		json_set_str(facts, "deleted_from", channel->collective);
+		json_set_i64(facts, "epoch", channel->config.epoch);
+		/* 0.9.0 finds these facts in the words after the colon. */
+		err_set(&why, 0,
+			"%s does not recognize this server as a member: it was deleted from the "
+			"collective %s, epoch %u",
 			channel->name, channel->collective, channel->config.epoch);
 	} else {
 		channel_note_unknown_member(channel, stream);
@@ -624,19 +644,7 @@ void channel_accept(struct channel *channel, struct stream *stream)
 		else
 			err_set(&why, 0, "%s has not loaded the member list yet", channel->name);
 	}
-	link_refuse(peer->connection, -EACCES, why.text);
-}
-
-/* A server that is in another collective now has kept its key, and so has one that goes on with an etcd that was given up.
- * Neither knows the present members. */
-bool channel_says_deleted(const struct channel *channel, int rc, const char *why)
-{
-	CLEANUP(freep) char *words = xasprintf(DELETED, channel->collective);
-	const char *found = rc == -ECONNABORTED ? strstr(why, words) : NULL;
-	uint64_t epoch;
-
-	return found && num_u64(found + strlen(words), &epoch) == 0 &&
-	       epoch >= channel->config.epoch;
+	link_refuse_with(peer->connection, -EACCES, facts, why.text);
 }
 
 void channel_members_changed(struct channel *channel)

@@ -19,6 +19,8 @@
 #ifndef CHANNEL_CHANNEL_H
 #define CHANNEL_CHANNEL_H
 
+#include <errno.h>
+
 #include "base/err.h"
 #include "base/name.h"
 #include "base/usec.h"
@@ -80,8 +82,8 @@ void channel_free(struct channel *channel);
 /* Takes a connection that another member has made; call it when the stream's handshake is complete. */
 void channel_accept(struct channel *channel, struct stream *stream);
 void channel_members_changed(struct channel *channel);
-/* rc and why: of a stream that has ended. True: the other member is certain that this one was deleted. */
-bool channel_says_deleted(const struct channel *channel, int rc, const char *why);
+/* A stream ends with this error if the other member is certain that this one was deleted. */
+#define CHANNEL_DELETED (-EKEYREVOKED)
 /* Returns the address of a server that has lately connected with a certificate of the collective, while this member had no
  * current registry, and that its last one lacks. NULL: there is none. A deleted member has such a certificate, too, so
  * only an administrator may decide to trust it. */

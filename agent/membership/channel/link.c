@@ -120,6 +120,8 @@ static const struct stream_limits limits = {
 #define OUT_MAX ((size_t)64 << 20)
 /* Precedes the reason of link_stream_lose(). */
 #define LOST '\1'
+/* Encloses the facts of link_refuse_with(), which precede the reason. JSON has no such byte. */
+#define FACTS '\2'
 
 static struct link_stream *link_stream_new(struct link *link, uint32_t number)
 {
@@ -320,8 +322,6 @@ static void link_stream_end_question(struct link_stream *s, int rc, const char *
 
 	buf_init(&s->answer, 0);
 	link_stream_free(s, why);
-	if (rc == -EREMOTEIO && strstr(why, LINK_NO_SERVICE " '"))
-		rc = -EPROTONOSUPPORT;
 	answered(rc, why, &answer, arg);
 	buf_wipe(&answer);
 }
@@ -539,15 +539,26 @@ void link_fail(struct link *link, int rc, const char *why)
 	loop_defer_schedule(link->defer);
 }
 
-void link_refuse(struct link *link, int rc, const char *why)
+void link_refuse_with(struct link *link, int rc, const json *facts, const char *why)
 {
+	CLEANUP(buf_done) struct buf text = BUF_INIT(MESSAGE_REASON_MAX);
+	CLEANUP(freep)
+	char *body = facts && json_print(facts, &text) == 0
+			     ? xasprintf("%c%s%c%s", FACTS, buf_cstr(&text), FACTS, why)
+			     : xstrdup(why);
+
 	if (link->stream && !link->ended) {
-		link_tell(link, MESSAGE_END, 0, why, strnlen(why, MESSAGE_REASON_MAX));
+		link_tell(link, MESSAGE_END, 0, body, strnlen(body, MESSAGE_REASON_MAX));
 		stream_finish(link->stream, LEAVING_GRACE);
 		link->leaving = true;
 	}
 	link_end(link, rc, why);
 	loop_defer_schedule(link->defer);
+}
+
+void link_refuse(struct link *link, int rc, const char *why)
+{
+	link_refuse_with(link, rc, NULL, why);
 }
 
 /* ---- steps ---- */
@@ -688,9 +699,16 @@ static int link_on_stream_message(struct link *link, const struct message *m, st
 /* The other side ends the connection. */
 static void link_on_end(struct link *link, const struct message *m)
 {
-	CLEANUP(freep) char *why = message_reason(m);
+	const char *end =
+		m->len && m->body[0] == FACTS ? memchr(m->body + 1, FACTS, m->len - 1) : NULL;
+	const size_t skipped = end ? (size_t)(end + 1 - m->body) : 0;
+	const struct message reason = {.body = m->body + skipped, .len = m->len - skipped};
+	CLEANUP(freep) char *why = message_reason(&reason);
+	CLEANUP(json_freep) json *facts = NULL;
 
-	if (*why)
+	if (end && link->ops.refused && json_parse(m->body + 1, skipped - 2, &facts, NULL) == 0)
+		link_fail(link, link->ops.refused(facts, link->arg), why);
+	else if (*why)
 		link_fail(link, -ECONNABORTED, why);
 	else
 		link_fail(link, -ECONNRESET, ENDED);

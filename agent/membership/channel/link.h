@@ -29,8 +29,7 @@
 #define LINK_STREAMS_DEFAULT 1024  /* to a member whose hello has no "streams" */
 #define LINK_SILENCE	     (5 * USEC_PER_SEC)
 
-/* Part of the refusal of a stream for an unknown service. These words are protocol and must not change, because the last
- * release sends a refusal only as text, and searches it for them. */
+/* Part of the refusal of a stream for an unknown service. */
 #define LINK_NO_SERVICE "has no service"
 
 struct link;
@@ -38,8 +37,8 @@ struct link_stream;
 struct loop;
 struct stream;
 
-/* As `closed` below, with the bytes that have arrived; the stream must not be used any more. -EPROTONOSUPPORT: the
- * release of the other side lacks the service. -EFBIG: the answer is too long. */
+/* As `closed` below, with the bytes that have arrived; the stream must not be used any more.
+ * -EFBIG: the answer is too long. */
 typedef void link_answer_fn(int rc, const char *why, const struct buf *answer, void *arg);
 
 struct link_stream_ops {
@@ -63,6 +62,8 @@ struct link_ops {
 	 * text to refuse the stream. NULL: the other side may open none. */
 	int (*open)(struct link_stream *stream, const json *subject, struct err *err, void *arg);
 	void (*closed)(int rc, const char *why, void *arg);
+	/* The other side has called link_refuse_with(). Returns the negative errno with which the link ends. NULL: -ECONNABORTED. */
+	int (*refused)(const json *facts, void *arg);
 };
 
 /* Not connected yet: streams can be opened, and wait. Copies ops. */
@@ -76,6 +77,8 @@ void link_fail(struct link *link, int rc, const char *why);
 /* As link_fail(), but tells the other side why. `closed` is called when it knows, after 2 s at the latest. An empty text
  * is an orderly end. */
 void link_refuse(struct link *link, int rc, const char *why);
+/* The same with facts that the other side acts on, so that it need not read the text. */
+void link_refuse_with(struct link *link, int rc, const json *facts, const char *why);
 unsigned link_streams(const struct link *link);
 /* False: it has ended, or may be dead, for example because this process was stopped for a while. */
 bool link_usable(const struct link *link);

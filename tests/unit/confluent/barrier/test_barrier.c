@@ -59,8 +59,6 @@ static void on_asked(int64_t revision, const json *needs, enum asker asker, void
 static int on_open(struct link_stream *stream, const char *member UNUSED, const json *subject,
 	struct err *err, void *arg UNUSED)
 {
-	if (!two.barrier)
-		return err_set(err, -EOPNOTSUPP, "collectived 0.2.0 has no service 'barrier'");
 	two.polled = json_get(subject, "poll");
 	return barrier_accept(two.barrier, stream, subject, err);
 }
@@ -156,9 +154,9 @@ END_TEST
 START_TEST(members_without_a_following_confluent_are_done)
 {
 	barrier_free(TAKE(two.barrier));
-	if (_i == 1)
+	if (_i == 0)
 		serve_tls(&members[MGT2], false); /* release 0.1.0 */
-	if (_i == 2)
+	else
 		start(&two, MGT2, "mgt1", false);
 	barrier_wait(one.barrier, 10, NULL, on_done, NULL);
 	assert_ends(true);
@@ -329,7 +327,7 @@ static Suite *make_suite(void)
 
 	tcase_add_checked_fixture(t, begin, end);
 	tcase_add_test(t, it_waits_for_the_other_confluent_through_a_restart_of_its_agent);
-	tcase_add_loop_test(t, members_without_a_following_confluent_are_done, 0, 3);
+	tcase_add_loop_test(t, members_without_a_following_confluent_are_done, 0, 2);
 	tcase_add_test(t, it_ends_when_the_member_is_no_longer_active);
 	tcase_add_test(t, it_ends_when_the_time_is_up);
 	tcase_add_test(t, it_ends_with_the_barrier);

@@ -214,14 +214,33 @@ START_TEST(a_probe_hears_by_a_code_that_this_member_is_unknown)
 }
 END_TEST
 
-START_TEST(the_words_for_a_deletion_are_those_of_the_last_release)
-{
-	const struct channel *channel = members[MGT1].channel;
+static const struct {
+	const char *collective; /* of the server that refuses */
+	unsigned epoch;		/* of the one that asks; the other has 7 */
+	int rc;
+} deletions[] = {{"c", 7, CHANNEL_DELETED}, {"c", 6, CHANNEL_DELETED}, {"c", 8, -ECONNABORTED},
+	{"d", 7, -ECONNABORTED}};
 
-	ck_assert(channel_says_deleted(
-		channel, -ECONNABORTED, "mgt2: it was deleted from the collective c, epoch 7"));
-	ck_assert(!channel_says_deleted(
-		channel, -ECONNABORTED, "mgt2: it was deleted from the collective d, epoch 7"));
+START_TEST(a_deletion_is_told_by_a_code)
+{
+	CLEANUP(freep)
+	char *text = xasprintf("mgt2 does not recognize this server as a member: it was deleted "
+			       "from the collective %s, epoch 7",
+		deletions[_i].collective);
+
+	present_registry = true;
+	members[MGT1].epoch = deletions[_i].epoch;
+	members[MGT2].epoch = 7;
+	channel_free(members[MGT1].channel);
+	channel_free(members[MGT2].channel);
+	members[MGT1].channel = channel_of(&members[MGT1], "mgt1", "c");
+	members[MGT2].channel = channel_of(&members[MGT2], "mgt2", deletions[_i].collective);
+	*members[MGT1].record.name = '\0';
+	ask(&first, MGT1, "mgt2");
+	first_fails_with(text);
+	ck_assert_str_eq(first.why.text, text);
+	ck_assert_int_eq(first.rc, deletions[_i].rc);
+	present_registry = false;
 }
 END_TEST
 
@@ -473,8 +492,6 @@ static const struct question {
 	{ANSWER_LEN, NULL, 0, ""},
 	{ANSWER_LEN - 1, NULL, -EFBIG, "the response is too long"},
 	{ANSWER_LEN, "it has no quorum", -EREMOTEIO, "it has no quorum"},
-	{ANSWER_LEN, "collectived 0.2.0 has no service 'ready'", -EPROTONOSUPPORT,
-		"collectived 0.2.0 has no service 'ready'"},
 };
 
 static int on_question(struct link_stream *stream, const char *member UNUSED,
@@ -537,7 +554,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, an_address_is_dialled_if_its_certificate_is_trusted, 0, 2);
 	tcase_add_loop_test(t, a_stranger_hears_whether_he_may_have_been_deleted, 0, 2);
 	tcase_add_loop_test(t, a_probe_hears_by_a_code_that_this_member_is_unknown, 0, 2);
-	tcase_add_test(t, the_words_for_a_deletion_are_those_of_the_last_release);
+	tcase_add_loop_test(t, a_deletion_is_told_by_a_code, 0, ARRAY_SIZE(deletions));
 	tcase_add_test(t, a_deleted_member_is_cut_off_at_once);
 	tcase_add_loop_test(t, a_replaced_key_ends_the_connection_and_the_new_one_is_taken, 0, 2);
 	tcase_add_test(t, other_changes_disturb_nobody);
