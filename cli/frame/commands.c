@@ -454,7 +454,5 @@ const char *client_remedy(const char *text)
 	for (size_t i = 0; i < ARRAY_SIZE(remedies); i++)
 		if (text_eq(text, remedies[i].text))
 			return remedies[i].remedy;
-	if (text && strstr(text, ENVELOPE_NO_OPERATION))
-		return " (the running collectived is older than this command: restart collectived)";
 	return "";
 }

@@ -18,9 +18,7 @@
 #include "wire/json.h"
 
 #define ENVELOPE_VERSION 4
-/* Follows the name of an operation that the agent does not know, in all releases. */
-#define ENVELOPE_NO_OPERATION "is not an operation of the collective"
-#define ENVELOPE_BANNER	      "Confluent -- v4 --"
+#define ENVELOPE_BANNER	 "Confluent -- v4 --"
 
 enum envelope_kind {
 	ENVELOPE_REQUEST,    /* operation, path, parameters */

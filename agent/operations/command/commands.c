@@ -596,7 +596,9 @@ static void on_collective(
 
 	cmd->message = message;
 	if (!o) {
-		command_failf(cmd, "'%s' " ENVELOPE_NO_OPERATION,
+		command_failf(cmd,
+			"'%s' is not an operation of the collective (after an upgrade, restart "
+			"collectived)",
 			text_printable(operation, strlen(operation), shown));
 	} else if (json_bool_or(message, "if_needed", false, &cmd->if_needed, &err) < 0) {
 		command_fail(cmd, err.text);
