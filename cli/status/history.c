@@ -4,6 +4,11 @@
  *
  *     2026-11-22 07:50:36  rev  812  leader    mgt1 -> mgt2: the lease of mgt1 ended
  *     2026-11-22 07:50:37  rev 9812  failover  mgt2 -> mgt1 32, mgt3 31 nodes by leader on mgt1: mgt2 is gone
+ *
+ * With --changes and a noderange, a command is followed by its values:
+ *
+ *     2026-11-22 08:14:52  rev 9870  changed   n[1:40] by alice on mgt2: location.u
+ *         n1: location.u: 3 -> 4
  */
 #include "config.h"
 
@@ -26,7 +31,7 @@ struct history_state {
 	json *list;
 	json **earlier; /* commands before those of the list, the newest first */
 	size_t n_earlier;
-	struct err incomplete;
+	struct err incomplete, no_values;
 	json *stale;
 	bool complete;
 	bool unnamed;	    /* some moves were recorded without their nodes */
@@ -116,6 +121,7 @@ static int history_on_frame(const json *frame, void *arg)
 	if (json_at(frame, "more"))
 		return 0;
 	err_set(&l->incomplete, 0, "%s", answer_text(frame, "incomplete"));
+	err_set(&l->no_values, 0, "%s", answer_text(frame, "no_values"));
 	if (json_at(frame, "stale"))
 		l->stale = json_clone(json_at(frame, "stale"));
 	l->unnamed = answer_is_set(frame, "unnamed");
@@ -134,6 +140,28 @@ static int column_width(const json *list, const char *name)
 	return (int)MIN(width, 64);
 }
 
+static const char *value_text(const json *row, const char *name)
+{
+	const char *text = json_text(json_get(row, name));
+
+	if (!text)
+		return "(unset)";
+	return *text ? text : "\"\"";
+}
+
+static void history_write_values(FILE *out, const json *entry)
+{
+	const json *row;
+
+	json_foreach (row, json_at(entry, "values"))
+		output_line(out, "    %s%s: %s: %s -> %s",
+			text_eq(answer_text(row, "kind"), "group") ? "group " : "",
+			answer_text(row, "name"), answer_text(row, "attribute"),
+			value_text(row, "from"), value_text(row, "to"));
+	if (answer_is_set(entry, "more_values"))
+		output_line(out, "    and more: name fewer nodes");
+}
+
 /* Prints the entries of an answer to "history", one a line. */
 static void history_write(FILE *out, const json *list)
 {
@@ -150,6 +178,7 @@ static void history_write(FILE *out, const json *list)
 			snprintf(shown, sizeof(shown), "%-19s", "-");
 		output_line(out, "%s  rev %*s  %-*s  %s", shown, revision,
 			answer_text(entry, "revision"), kind, answer_text(entry, "kind"), sentence);
+		history_write_values(out, entry);
 	}
 }
 
@@ -185,6 +214,7 @@ static json *history_request(const struct call *call, const char *noderange, int
 		json_set_str(request, "noderange", noderange);
 		json_set_str(request, "member", member);
 		json_set_bool(request, "earlier", true);
+		json_set_bool(request, "values", noderange != NULL);
 		json_set_number(request, "max", max);
 		return request;
 	}
@@ -228,6 +258,8 @@ int run_history(struct call *call)
 	if (*l.incomplete.text)
 		output_line(call->err, "Warning: earlier commands could not be read: %s",
 			l.incomplete.text);
+	if (*l.no_values.text)
+		output_line(call->err, "Former and new values are left out: %s", l.no_values.text);
 	if (l.unnamed)
 		output_line(call->err,
 			"Warning: moves by release 0.8.0 or earlier are left out, because "

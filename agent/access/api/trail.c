@@ -87,6 +87,17 @@ static void trail_note_nodes(struct trail *t, const struct plan *plan)
 	}
 }
 
+static void trail_note_attributes(struct trail *t, const struct plan *plan)
+{
+	CLEANUP(freep) char **names = NULL;
+	const size_t n = plan_changed_names(plan, &names);
+
+	for (size_t i = 0; i < n; i++) {
+		trail_note(t, HISTORY_ATTRIBUTES, names[i]);
+		free(names[i]);
+	}
+}
+
 static struct history_entry *trail_entry(const struct trail *t)
 {
 	struct history_entry *entry = xmemdup(t->first, sizeof(*entry));
@@ -131,6 +142,7 @@ static struct trail *trail_new(
 	for (size_t i = 0; i < change->n_members; i++)
 		trail_note(t, HISTORY_NODES, change->members[i]);
 	trail_note_nodes(t, plan);
+	trail_note_attributes(t, plan);
 	return t;
 }
 

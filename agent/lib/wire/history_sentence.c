@@ -66,14 +66,22 @@ static void sentence_add_from_to(struct buf *b, const char *separator, const jso
 	sentence_add(b, *from ? " -> " : separator, "", sentence_field(row, "to"));
 }
 
-/* "n[1,3]: mgt2 -> mgt1; n2: mgt2 -> mgt3" */
+static const char *sentence_manager(const json *move, const char *name)
+{
+	const char *manager = sentence_field(move, name);
+
+	return *manager ? manager : "(none)";
+}
+
+/* "n[1,3]: mgt2 -> mgt1; n2: (none) -> mgt3" */
 static void sentence_add_named_moves(struct buf *b, const json *moves)
 {
 	const json *it;
 
 	json_foreach (it, moves) {
 		sentence_add(b, "; ", "", sentence_field(it, "noderange"));
-		sentence_add_from_to(b, ": ", it);
+		sentence_add(b, ": ", "", sentence_manager(it, "from"));
+		sentence_add(b, " -> ", "", sentence_manager(it, "to"));
 	}
 }
 
@@ -138,9 +146,10 @@ static bool sentence_begins_with_objects(const json *entry)
 
 char *history_sentence(const json *entry)
 {
-	const char *kind = sentence_field(entry, "kind"), *phrase = sentence_phrase(kind);
-	const char *actor = sentence_field(entry, "actor");
+	static const char *const of_leader[] = {"failover", "drain", "rebalance", NULL};
 	const json *moves = json_at(entry, "moves");
+	const char *kind = sentence_field(entry, "kind"), *actor = sentence_field(entry, "actor");
+	const char *phrase = moves ? NULL : sentence_phrase(kind);
 	CLEANUP(buf_done) struct buf b = BUF_INIT(SENTENCE_MAX);
 	double nodes;
 
@@ -159,11 +168,13 @@ char *history_sentence(const json *entry)
 	if (phrase)
 		sentence_add(&b, " ", "", phrase);
 	/* the leader moves the nodes, whoever has ordered it; the reason names that user */
-	sentence_add(&b, " ", "by ", moves && *actor ? "leader" : actor);
+	sentence_add(&b, " ", "by ", *actor && text_is_among(kind, of_leader) ? "leader" : actor);
 	if (*actor || (phrase && !text_eq(kind, "shutdown") && !text_eq(kind, "offline") &&
 			      !text_eq(kind, "returned") && !text_eq(kind, "killed")))
 		sentence_add(&b, " ", "on ", sentence_field(entry, "by"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "reason"));
+	if (moves && text_eq(kind, "changed"))
+		sentence_add(&b, ": ", "group ", sentence_field(entry, "groups"));
 	sentence_add(&b, ": ", "", sentence_field(entry, "what"));
 	return xstrdup(buf_cstr(&b));
 }

@@ -38,6 +38,7 @@
 #define KEY_CHANGES   "changes/"
 #define KEY_REMOVALS  "removals/"
 #define KEY_EDITS     "edits/"
+#define KEY_MOVES     "moves/"
 #define KEY_PRESENCE  "presence/"
 #define KEY_INCIDENTS "incidents/"
 #define KEY_REPORTS   "reports/"

@@ -32,7 +32,7 @@
  * few nodes, "copy_nodes" names them, and the copy needs no others.
  *
  * The answer has lines for people in "effects", "kept", "deploy" and "lost_secrets". If something was written, "undo" has
- * the revision for the operation `undo`.
+ * the revision for the operation `undo`. That includes the earlier runs of an interrupted restore (backup/undo_choice.h).
  *
  * Failures: a new `begin` replaces an upload that another client has not committed yet. An upload that gets no
  * request for 2 minutes is dropped. A commit continues when its client goes away; the log shows the result.
@@ -47,6 +47,7 @@
 #include <string.h>
 
 #include "command/env.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -63,6 +64,7 @@
 #include "command/row_stream.h"
 #include "conf/conf.h"
 #include "database/database.h"
+#include "expression/attribute.h"
 #include "identity/identity.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -92,6 +94,7 @@ struct restore {
 	struct restore **slot; /* commands_upload() */
 	struct command *cmd;   /* the `begin` or `commit` that is being carried out; NULL: none */
 	char session[40];
+	uint64_t checksum; /* of what is restored, by which a repetition is recognized */
 	enum backup_mode mode;
 	bool dry_run, preview, offers_copy;
 	bool knows_profiles;
@@ -170,6 +173,48 @@ static void restore_attach(struct restore *r, struct command *cmd)
 	r->cmd = cmd;
 	cmd->work = r;
 	cmd->work_done = restore_done;
+}
+
+/* ---- the checksum ---- */
+
+static void restore_sum_bytes(struct restore *r, const void *data, size_t len)
+{
+	r->checksum = hash_bytes(&(struct hash_key){.k0 = r->checksum}, data, len);
+}
+
+/* text may be NULL. */
+static void restore_sum_text(struct restore *r, const char *text)
+{
+	if (text)
+		restore_sum_bytes(r, text, strlen(text));
+}
+
+static void restore_sum_scalar(struct restore *r, const json *value)
+{
+	double number;
+
+	restore_sum_text(r, json_text(value));
+	if (json_as_number(value, &number))
+		restore_sum_bytes(r, &number, sizeof(number));
+}
+
+/* The history stores the checksum. Secrets are left out, so that it can't confirm a guessed one. */
+static void restore_sum_entry(struct restore *r, const json *entry)
+{
+	const json *item, *part;
+
+	for (item = json_is_object(entry) ? json_first(entry) : NULL; item;
+		item = json_next(item)) {
+		const struct attribute *attribute =
+			attribute_find(attribute_unalias(json_name(item)));
+
+		restore_sum_text(r, json_name(item));
+		if (attribute && attribute_hidden(attribute))
+			continue;
+		restore_sum_scalar(r, item);
+		json_foreach (part, item)
+			restore_sum_scalar(r, part);
+	}
 }
 
 /* ---- the preview ---- */
@@ -258,8 +303,9 @@ static void restore_check(struct command *cmd);
 
 static void restore_on_snapshot_read(struct command *cmd)
 {
-	const struct restore *r = cmd->work;
+	struct restore *r = cmd->work;
 
+	restore_sum_text(r, restore_snapshot_name(r->snapshot));
 	cmd->ends_with_client = r->dry_run;
 	cmd->endless = false;
 	command_later(cmd, restore_check);
@@ -399,6 +445,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		(object && r->mode == BACKUP_ADD))
 		return err_set(err, -EINVAL,
 			"'only' requires the mode \"merge\", and \"add\" takes no options");
+	restore_sum_text(r, only);
 	r->dry_run |= r->preview;
 	r->reader.only_nodes = only != NULL;
 	r->reader.merges = !only && r->mode == BACKUP_MERGE;
@@ -523,6 +570,9 @@ static void restore_add(struct command *cmd, const json *message)
 			command_fail(cmd, err.text);
 			return;
 		}
+		restore_sum_text(r, name);
+		if (!account)
+			restore_sum_entry(r, json_get(it, "entry"));
 		if (account)
 			restore_accounts_read(r->accounts,
 				text_eq(kind, "user") ? ACCOUNT_USER : ACCOUNT_GROUP, name,
@@ -540,7 +590,7 @@ static void restore_add(struct command *cmd, const json *message)
 /* Returns the argument of `collective undo`, which the caller frees. NULL: nothing was written. */
 static char *restore_label(const struct restore *r)
 {
-	return r->changed ? undo_label(r->env->parts->history, r->entry) : NULL;
+	return r->entry && r->entry->revision ? undo_label(r->env->parts->history, r->entry) : NULL;
 }
 
 static void restore_succeed(struct command *cmd)
@@ -654,10 +704,14 @@ static void restore_record(struct restore *r)
 {
 	CLEANUP(freep) char *status = NULL;
 
-	if (!r->changed) {
+	/* The entry of a run that is still going on may have arrived only now. */
+	if (!r->entry->continues && r->changed)
+		r->entry->continues = undo_first_run(r->env->parts->history, r->entry);
+	if (!r->changed && !r->entry->continues) {
 		restore_succeed(r->cmd);
 		return;
 	}
+	r->entry->unfinished = false;
 	status = restore_report_status(r->mode, false, &r->counts);
 	restore_set_outcome(r, status);
 	restore_write(r, plan_new_empty(), restore_on_recorded);
@@ -790,6 +844,12 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	r->entry->lists[HISTORY_GROUPS] = restore_summary_groups(r->summary);
 	r->entry->began = db_revision(db);
 	r->entry->restores = true;
+	r->entry->unfinished = true;
+	snprintf(r->entry->task, sizeof(r->entry->task), "%016" PRIx64, r->checksum);
+	r->entry->continues = undo_first_run(r->env->parts->history, r->entry);
+	/* The client prints the undo only with effects, and the interrupted run may have left nothing to do. */
+	if (r->entry->continues && !json_get(r->answer, "effects"))
+		json_set(r->answer, "effects", json_new_array());
 	restore_set_outcome(r, "not completed");
 	if (r->counts.deleted_nodes) {
 		struct history_entry *removal =

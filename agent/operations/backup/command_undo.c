@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "backup/profiles.h"
@@ -124,7 +125,8 @@ static void undo_refuse(struct command *cmd, int rc, const char *why)
 		if (!target)
 			json_set_i64(gone, "revision", u->choice.first);
 		else if (u->undo)
-			json_set_i64(gone, "revision", target->created);
+			json_set_i64(gone, "revision",
+				target->continues ? target->continues : target->created);
 		else
 			json_set_seconds(gone, "at", target->at);
 		if (target && target->kind == HISTORY_RESTORED)
@@ -283,6 +285,7 @@ static void undo_make_entry(struct command *cmd)
 	u->entry->restores = u->restores;
 	lists = u->entry->lists;
 	lists[HISTORY_WHAT] = xasprintf("undo of %s", subject);
+	snprintf(u->entry->task, sizeof(u->entry->task), "%s", u->choice.label);
 	u->entry->continues = undo_first_run(cmd->env->parts->history, u->entry);
 	if (u->choice.range || u->restores) {
 		lists[HISTORY_USERS] = history_fold(&u->users);
@@ -342,8 +345,10 @@ static bool undo_on_moved(int64_t revision, void *arg)
 	const struct history_entry *entry;
 
 	list_foreach (entry, history_list(cmd->env->parts->history), link) {
+		const bool by_leader = entry->n_counts && entry->kind != HISTORY_MOVED;
+
 		if (entry->created <= revision && revision <= entry->revision &&
-			(entry->n_counts || entry->kind == HISTORY_ASSIGNED))
+			(by_leader || entry->kind == HISTORY_ASSIGNED))
 			return true;
 	}
 	return false;
@@ -540,7 +545,7 @@ static void undo_on_chosen(struct command *cmd)
 		undo_load_keys(cmd);
 }
 
-/* The first search finds the target. If that is a repeated undo, a second one finds its earlier runs. */
+/* The first search finds the target. If that was a repetition, a second one finds its earlier runs. */
 static int undo_offer(struct undoing *u, struct history_entry *entry, struct err *err)
 {
 	const bool wanted = u->choice.target ? undo_is_earlier_run(entry, u->choice.target)

@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/changed_values.c %D%/changed_values.h \
 	%D%/command_dump.c \
 	%D%/command_restore.c \
 	%D%/command_snapshot.c \

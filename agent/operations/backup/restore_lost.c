@@ -83,28 +83,41 @@ static char *object_key(bool node, const char *name, const char *attribute)
 struct reading {
 	struct restore_lost *lost;
 	const char *folder;
-	char **attributes;
-	size_t n;
+	const char *attributes; /* the list of the entry */
+	const char *object;
 };
 
 /* Only keys that the cache has and the database lacks are ever looked up. */
-static void reading_touch(const struct reading *r, const char *name, const char *attribute)
+static void reading_on_key(
+	const char *key, size_t len UNUSED, int64_t mod, bool usable UNUSED, void *arg)
 {
-	CLEANUP(freep) char *key = xasprintf("%s%s/%s", r->folder, name, attribute);
-	int64_t mod;
+	const struct reading *r = arg;
 
 	if (db_raw(r->lost->cache->db, key, &mod) && !db_raw(r->lost->reader->db, key, &mod))
 		set_add(&r->lost->touched, key);
 }
 
-static bool reading_on_object(const char *name, void *arg)
+/* If the list was cut, the command may have cleared any attribute. */
+static bool reading_on_attribute(const char *attribute, void *arg)
 {
 	const struct reading *r = arg;
+	const bool any = text_eq(attribute, CHANGE_LIST_REST);
+	CLEANUP(freep) char *key = xasprintf("%s%s/%s", r->folder, r->object, any ? "" : attribute);
 
-	reading_touch(r, name, existence(text_eq(r->folder, KEY_NODES)));
-	for (size_t i = 0; i < r->n; i++)
-		reading_touch(r, name, r->attributes[i]);
+	if (any)
+		db_each_key(r->lost->cache->db, key, reading_on_key, arg);
+	else
+		reading_on_key(key, strlen(key), 0, true, arg);
 	return false;
+}
+
+static bool reading_on_object(const char *name, void *arg)
+{
+	struct reading *r = arg;
+
+	r->object = name;
+	reading_on_attribute(existence(text_eq(r->folder, KEY_NODES)), r);
+	return change_list_any(r->attributes, reading_on_attribute, r);
 }
 
 static bool reading_on_account(const char *name, void *arg)
@@ -128,21 +141,12 @@ static void lost_read_entry(struct restore_lost *l, const struct history_entry *
 		{HISTORY_USERS, KEY_USERS, reading_on_account},
 		{HISTORY_USERGROUPS, KEY_USERGROUPS, reading_on_account},
 	};
-	CLEANUP(freep) char *what = xstrdup_null(entry->lists[HISTORY_WHAT]);
-	struct reading r = {.lost = l};
+	struct reading r = {.lost = l, .attributes = entry->lists[HISTORY_ATTRIBUTES]};
 
-	/* Each item of the list begins with the name of an attribute, if it is about one. */
-	for (char *rest = what, *item; (item = strsep(&rest, ","));) {
-		item += strspn(item, " ");
-		item[strcspn(item, " =")] = '\0';
-		r.attributes = xgrow(r.attributes, r.n, sizeof(*r.attributes));
-		r.attributes[r.n++] = item;
-	}
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		r.folder = lists[i].folder;
 		change_list_any(entry->lists[lists[i].list], lists[i].fn, &r);
 	}
-	free(r.attributes);
 }
 
 /* ---- keys ---- */

@@ -110,6 +110,13 @@ static bool is_undoable(const struct history_entry *entry)
 	       (entry->lists[HISTORY_NODES] || entry->lists[HISTORY_GROUPS]);
 }
 
+bool undo_reaches(const struct history *history, const struct history_entry *entry)
+{
+	const struct history_entry *replacement = last_replacement(history);
+
+	return is_undoable(entry) && (!replacement || entry->created > replacement->revision);
+}
+
 static int check_undoable(const struct history_entry *entry, struct err *err)
 {
 	CLEANUP(freep) char *text = NULL;
@@ -274,32 +281,43 @@ int undo_find_latest(const struct history *history, const struct undo_caller *ca
 		caller->user);
 }
 
-/* ---- the runs of one undo ---- */
+/* ---- the runs of one undo or restore ---- */
 
-/* Undos of 812, 812.2 and 812-950 have the same `undoes`, and differ only in their text. */
-static bool is_same_undo(const struct history_entry *a, const struct history_entry *b)
+/* A migration gives an entry another revision, which may be below the one that it undoes. */
+static bool is_other_run(const struct history_entry *a, const struct history_entry *b)
 {
-	return a->undoes == b->undoes && a->revision > a->undoes &&
-	       text_eq(a->lists[HISTORY_WHAT], b->lists[HISTORY_WHAT]);
+	return *a->task && text_eq(a->task, b->task) && a->kind == b->kind &&
+	       a->revision > a->undoes && !text_eq(a->key, b->key);
 }
 
+/* A restore goes on when its client is interrupted, so the earlier run may have been the last to end. */
 bool undo_is_earlier_run(const struct history_entry *entry, const struct history_entry *later)
 {
 	return later->continues && later->continues <= entry->revision &&
-	       entry->revision < later->revision && is_same_undo(entry, later);
+	       entry->created < later->revision && is_other_run(entry, later);
 }
 
-int64_t undo_first_run(const struct history *history, const struct history_entry *undo)
+/* An undo that is repeated has the same task anyway, but a backup may be restored again on purpose. */
+static bool is_continued_by(const struct history_entry *entry, const struct history_entry *run)
 {
-	const struct history_entry *entry;
+	if (run->kind != HISTORY_RESTORED)
+		return true;
+	return (entry->unfinished || entry->revision > run->began) && run->at - entry->at <= RECENT;
+}
+
+int64_t undo_first_run(const struct history *history, const struct history_entry *run)
+{
+	const struct history_entry *replacement = last_replacement(history), *entry;
 	int64_t first = 0, last = 0;
 
 	list_foreach (entry, history_list(history), link) {
-		if (is_same_undo(entry, undo)) {
-			if (!first)
-				first = entry->continues ? entry->continues : entry->revision;
+		if (is_other_run(entry, run)) {
+			if (!is_continued_by(entry, run))
+				first = 0;
+			else if (!first)
+				first = entry->continues ? entry->continues : entry->created;
 			last = entry->revision;
-		} else if (entry->undoes == last) {
+		} else if (entry->undoes == last || entry == replacement) {
 			first = 0;
 		}
 	}
@@ -445,7 +463,7 @@ int undo_choice_finish(struct undo_choice *c, const struct history *history, str
 	qsort(c->entries, c->n_entries, sizeof(*c->entries), entry_compare);
 	c->target = c->entries[0];
 	rc = c->range ? 0 : choice_pick(c, err);
-	if (replacement && is_undoable(c->target) && c->target->created <= replacement->revision)
+	if (replacement && is_undoable(c->target) && !undo_reaches(history, c->target))
 		return err_set(err, -ESTALE,
 			"revision %" PRId64 " can't be undone, because etcd was %s since",
 			c->target->revision, history_kind_name(replacement->kind));

@@ -4,7 +4,7 @@
  * An entry is named by its revision. Commands that ran at the same moment may share a transaction; they are then 812.1, 812.2
  * and so on. 812-950 names all commands that have ended in these revisions.
  *
- * An undo that is repeated, as after an interruption, has an entry for each run. The label of a run includes the earlier runs.
+ * An undo or a restore that is repeated, as after an interruption, has an entry for each run. The label of a run includes the earlier runs.
  *
  * Begin with undo_choice_parse(), offer each entry from `first` to `last`, and call undo_choice_finish().
  */
@@ -59,13 +59,17 @@ int undo_choice_finish(
 json *undo_choice_to_json(const struct undo_choice *choice, usec_t now);
 void undo_choice_done(struct undo_choice *choice);
 
-/* True: both entries are runs of one undo, and the label of `later` includes `entry`. */
+/* True: both entries are runs of one undo or restore, and the label of `later` includes `entry`. */
 bool undo_is_earlier_run(const struct history_entry *entry, const struct history_entry *later);
-/* Returns `continues` for the entry of an undo that is about to be written. Runs that were redone do not count. */
-int64_t undo_first_run(const struct history *history, const struct history_entry *undo);
+/* Returns `continues` for the entry of an undo or restore that is being written. Runs that were taken back do not count. Nor
+ * does a restore that had finished when this one began, or that is older than a day. */
+int64_t undo_first_run(const struct history *history, const struct history_entry *run);
 /* True: an undo of the chosen commands was writing at this revision. */
 bool undo_was_running(
 	const struct undo_choice *choice, const struct history *history, int64_t revision);
+
+/* True: the entry is a command that an undo covers, and its revisions are those of the present etcd. */
+bool undo_reaches(const struct history *history, const struct history_entry *entry);
 
 /* The caller frees it. */
 char *undo_label(const struct history *history, const struct history_entry *entry);

@@ -36,6 +36,8 @@ struct undo_reader {
 	undo_write_fn *take;
 	undo_read_fn *done;
 	void *arg;
+	undo_wanted_fn *wanted; /* NULL: everything is */
+	void *wanted_arg;
 	struct etcd_call *call;
 	struct history_entry **unfinished; /* held: versions of entries that have an earlier one */
 	size_t n_unfinished;
@@ -66,11 +68,30 @@ struct adding {
 	bool restores;
 };
 
+/* path: a key, or the prefix of an object or of a whole folder. */
+static bool reader_wants(const struct undo_reader *r, const char *path)
+{
+	const char *node = text_after(path, KEY_NODES);
+	const char *rest = node ? node : text_after(path, KEY_GROUPS);
+	CLEANUP(freep) char *name = NULL;
+
+	if (!r->wanted)
+		return true;
+	if (!rest)
+		return false;
+	name = xstrndup(rest, strcspn(rest, "/"));
+	return !*name || r->wanted(node != NULL, name, r->wanted_arg);
+}
+
 /* Takes the prefix. */
 static void adding_reading(const struct adding *a, char *prefix, bool account)
 {
 	struct undo_reader *r = a->reader;
 
+	if (!reader_wants(r, prefix)) {
+		free(prefix);
+		return;
+	}
 	r->readings = xgrow(r->readings, r->n_readings, sizeof(*r->readings));
 	r->readings[r->n_readings++] =
 		(struct reading){a->before, a->after, prefix, account, a->restores};
@@ -98,9 +119,14 @@ static bool adding_on_name(const char *name, void *arg)
 	return a->reader->memory > MEMORY_MAX;
 }
 
+static bool is_rest(const char *name, void *arg UNUSED)
+{
+	return text_eq(name, CHANGE_LIST_REST);
+}
+
 static void adding_lists(struct adding a, const char *names, const char *new_names)
 {
-	if ((names && strstr(names, "...")) || (new_names && strstr(new_names, "..."))) {
+	if (change_list_any(names, is_rest, NULL) || change_list_any(new_names, is_rest, NULL)) {
 		adding_on_name(NULL, &a);
 		return;
 	}
@@ -173,7 +199,7 @@ static int reader_take_key(
 		.restores = reading->restores};
 
 	/* No command can write a key with a NUL. */
-	if (!key || strlen(kv->key) != kv->key_len)
+	if (!key || strlen(kv->key) != kv->key_len || !reader_wants(r, key))
 		return 0;
 	if (reading->account ? !text_eq(key, reading->prefix) : !db_is_ours(key, strlen(key)))
 		return 0;
@@ -321,6 +347,12 @@ struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix)
 	*r = (struct undo_reader){
 		.etcd = etcd, .prefix = prefix, .at_once = READS_AT_ONCE, .page = PAGE};
 	return r;
+}
+
+void undo_reader_select(struct undo_reader *r, undo_wanted_fn *wanted, void *arg)
+{
+	r->wanted = wanted;
+	r->wanted_arg = arg;
 }
 
 void undo_reader_start(struct undo_reader *r, undo_write_fn *take, undo_read_fn *done, void *arg)

@@ -33,6 +33,9 @@ typedef void undo_read_fn(int rc, const char *why, void *arg);
 
 /* The arguments must outlive the reader. */
 struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix);
+/* Call it first. The reader then gives only the writes of the nodes and groups that `wanted` accepts, and none of accounts. */
+typedef bool undo_wanted_fn(bool node, const char *name, void *arg);
+void undo_reader_select(struct undo_reader *reader, undo_wanted_fn *wanted, void *arg);
 /* Adds a command, in any order. -E2BIG: there are too many. */
 int undo_reader_add(
 	struct undo_reader *reader, struct history_entry *entry, struct err *err) MUST_CHECK;

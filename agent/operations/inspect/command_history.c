@@ -14,8 +14,11 @@
  *
  *     {"earlier":[{…},…],"more":true}
  *
+ * With "values":true, each command gets the former and new values of the selected nodes (backup/changed_values.h), and a frame of
+ * its own. If etcd can't be asked for them, the last frame says why in "no_values".
+ *
  * The entries that exist when the command begins are sent in slices, so that the loop is never held up, and as fast
-  * as the client reads.
+ * as the client reads.
  */
 #include "config.h"
 #include "command/command.h"
@@ -23,6 +26,8 @@
 #include <errno.h>
 
 #include "api/server.h"
+#include "backup/changed_values.h"
+#include "backup/undo_choice.h"
 #include "command/env.h"
 #include "base/text.h"
 #include "command/row_stream.h"
@@ -39,7 +44,9 @@
 #define SLICE (2 * USEC_PER_MSEC)
 /* Entries in a frame. */
 #define FRAME_ENTRIES 200
-#define MAX_MAX	      1000000
+/* The values of more nodes are too many to read, for people and for etcd. */
+#define VALUES_NODES_MAX 100
+#define MAX_MAX		 1000000
 
 struct history_work {
 	struct history_reader *reader;
@@ -49,16 +56,82 @@ struct history_work {
 	int64_t max, commands; /* to send, and sent */
 	bool earlier, unnamed;
 	struct history_archive *archive; /* NULL: it is not read */
+	bool with_values;
+	struct err no_values;
+	/* While the values of an entry are being read: */
+	struct changed_values *values;
+	json *frame, *entry; /* the entry is a part of the frame */
+	command_step_fn *then;
 };
 
 static void history_done(void *arg)
 {
 	struct history_work *w = arg;
 
+	changed_values_free(w->values);
+	json_free(w->frame);
 	history_reader_free(w->reader);
 	history_archive_free(w->archive);
 	json_free(w->stale);
 	change_filter_done(&w->filter);
+}
+
+/* ---- values ---- */
+
+static void values_on_read(int rc, const char *why, void *arg)
+{
+	struct command *cmd = arg;
+	struct history_work *w = cmd->work;
+
+	if (rc == 0) {
+		changed_values_answer(w->values, w->entry);
+	} else if (rc != -ESTALE) {
+		err_set(&w->no_values, rc, "%s", why);
+		w->with_values = false;
+	}
+	changed_values_free(TAKE(w->values));
+	api_request_reply(cmd->req, TAKE(w->frame));
+	command_later(cmd, w->then);
+}
+
+/* object: the entry as the last one of the frame. True: the frame is taken, and `then` is called after it was sent. */
+static bool values_add(struct command *cmd, struct history_entry *entry, json *frame, json *object,
+	command_step_fn *then)
+{
+	const struct member_parts *parts = cmd->env->parts;
+	struct history_work *w = cmd->work;
+
+	if (!w->with_values || !undo_reaches(parts->history, entry))
+		return false;
+	w->frame = frame;
+	w->entry = object;
+	w->then = then;
+	w->values = changed_values_new(
+		member_etcd(parts->member), member_prefix(parts->member), &w->filter);
+	changed_values_read(w->values, entry, values_on_read, cmd);
+	return true;
+}
+
+static void values_decide(struct history_work *w)
+{
+	if (!w->with_values)
+		return;
+	if (w->filter.nodes > VALUES_NODES_MAX)
+		err_set(&w->no_values, 0, "the noderange has more than %d nodes", VALUES_NODES_MAX);
+	else if (w->stale)
+		err_set(&w->no_values, 0, "this member does not reach etcd");
+	w->with_values = w->noderange && !*w->no_values.text;
+}
+
+/* ---- entries ---- */
+
+static void history_end_with(struct command *cmd, json *frame)
+{
+	const struct history_work *w = cmd->work;
+
+	if (*w->no_values.text)
+		json_set_str(frame, "no_values", w->no_values.text);
+	command_reply(cmd, frame);
 }
 
 static void earlier_end(struct command *cmd, int rc, const char *why)
@@ -67,7 +140,7 @@ static void earlier_end(struct command *cmd, int rc, const char *why)
 
 	if (rc < 0 && rc != -ESTALE)
 		json_set_str(frame, "incomplete", why);
-	command_reply(cmd, frame);
+	history_end_with(cmd, frame);
 }
 
 /* A frame is sent even if it is empty, so that the client does not time out during a long search. */
@@ -90,8 +163,11 @@ static void earlier_step(struct command *cmd)
 			     ? 0
 			     : history_archive_next(w->archive, &entry, &err);
 		if (rc == 1 && change_filter_accepts(&w->filter, entry)) {
-			json_add(list, history_to_json(entry));
+			json *object = json_add(list, history_to_json(entry));
+
 			w->commands++;
+			if (values_add(cmd, entry, frame, object, earlier_step))
+				return;
 		}
 	}
 	api_request_reply(cmd->req, frame);
@@ -132,7 +208,7 @@ static void history_step(struct command *cmd)
 	if (command_congested(cmd, history_step))
 		return;
 	loop_doing(loop, "history");
-	frame = json_new_object();
+	frame = json_new_object_with("more", json_new_bool(true));
 	list = json_set(frame, "history", json_new_array());
 	do {
 		rc = history_reader_next(w->reader, &entry);
@@ -141,17 +217,20 @@ static void history_step(struct command *cmd)
 				history_kind_name(HISTORY_CHANGED));
 			json_add(list, entry);
 			n++;
+			if (values_add(cmd, history_reader_current(w->reader), frame, entry,
+				    history_step))
+				return;
 		}
 	} while (rc != 0 && n < FRAME_ENTRIES && loop_now(loop) < until);
 	if (rc == 0 && !w->archive) {
+		json_remove(frame, "more");
 		if (w->stale)
 			json_set(frame, "stale", TAKE(w->stale));
 		if (w->unnamed)
 			json_set_bool(frame, "unnamed", true);
-		command_reply(cmd, frame);
+		history_end_with(cmd, frame);
 		return;
 	}
-	json_set_bool(frame, "more", true);
 	if (n > 0)
 		api_request_reply(cmd->req, frame);
 	else
@@ -183,7 +262,7 @@ static bool history_is_hidden(const struct command_env *env)
 	if (!env->rt->identity->bundle->alone)
 		return false;
 	list_foreach (e, history_list(env->parts->history), link) {
-		if (e->kind != HISTORY_CHANGED &&
+		if (e->kind != HISTORY_CHANGED && e->kind != HISTORY_MOVED &&
 			!text_eq(history_kind_folder(e->kind), KEY_HISTORY))
 			return false;
 	}
@@ -247,9 +326,15 @@ static void history_select(struct command *cmd)
 	} else if (rc < 0) {
 		command_fail(cmd, err.text);
 	} else {
+		const struct history_entry *migration = history_last(history, HISTORY_MIGRATED);
+
+		/* The revisions of what a migration has copied are in no order. */
+		if (migration && w->filter.since <= migration->revision)
+			w->filter.since = 0;
 		w->reader = history_reader_new_filtered(history, (size_t)w->max, &w->filter);
 		w->unnamed = w->filter.managers && history_has_unnamed_moves(history);
 		w->stale = history_stale(cmd->env);
+		values_decide(w);
 		if (w->earlier && !w->stale)
 			w->archive = earlier_open(cmd);
 		command_later(cmd, history_step);
@@ -264,6 +349,7 @@ void command_changes(struct command *cmd, const json *message)
 	cmd->ends_with_client = true;
 	if (history_parse_max(message, &w->max, &err) < 0 ||
 		json_bool_or(message, "earlier", false, &w->earlier, &err) < 0 ||
+		json_bool_or(message, "values", false, &w->with_values, &err) < 0 ||
 		json_str_or(message, "noderange", NULL, &w->noderange, &err) < 0 ||
 		json_str_or(message, "member", NULL, &w->filter.member, &err) < 0)
 		command_fail(cmd, err.text);

@@ -75,6 +75,7 @@ struct rebalance {
 	char id[ORDERS_ID_MAX];
 	json *warnings;
 	struct noderange_list assigned_nodes;
+	struct history_entry *entry; /* of an assignment; it is written at the end */
 
 	bool assign;
 	int64_t tried, assigned; /* nodes */
@@ -285,6 +286,8 @@ static void rebalance_done(void *work)
 	await_done(&r->await);
 	json_free(r->warnings);
 	noderange_list_done(&r->assigned_nodes);
+	if (r->entry)
+		history_release(r->entry);
 	free(r->failure);
 }
 
@@ -414,8 +417,6 @@ static void assign_on_written(
 	struct command *cmd, int rc UNUSED, const char *why UNUSED, struct plan *plan)
 {
 	struct rebalance *r = cmd->work;
-	CLEANUP(freep) char *count = NULL;
-	struct history_entry *entry;
 	struct plan_outcome outcome;
 
 	plan_outcome(plan, &outcome);
@@ -430,17 +431,17 @@ static void assign_on_written(
 		assign_finish(cmd);
 		return;
 	}
-	count = xasprintf("%" PRId64 " node%s", r->assigned, PLURAL(r->assigned));
-	log_info("claim", "assigned a manager to %s", count);
-	entry = command_entry(cmd, HISTORY_ASSIGNED, NULL, count);
-	entry->lists[HISTORY_NODES] = history_fold(&r->assigned_nodes);
-	command_record(cmd, entry, assign_finish);
+	r->entry->reason = xasprintf("%" PRId64 " node%s", r->assigned, PLURAL(r->assigned));
+	log_info("claim", "assigned a manager to %s", r->entry->reason);
+	r->entry->lists[HISTORY_NODES] = history_fold(&r->assigned_nodes);
+	command_record(cmd, TAKE(r->entry), assign_finish);
 }
 
 static void assign_next(struct command *cmd)
 {
 	struct rebalance *r = cmd->work;
 	uint32_t n_members = node_scan_real_members(r->scan);
+	struct history_entry *moves = command_entry(cmd, HISTORY_MOVED, NULL, NULL);
 	const char *members[ROSTER_MAX];
 	struct plan *plan;
 
@@ -453,6 +454,9 @@ static void assign_next(struct command *cmd)
 
 		plan_add_assignment(plan, node_scan_node_name(r->scan, move->node), move->to);
 	}
+	memcpy(moves->command, r->entry->key, sizeof(moves->command));
+	moves->command_kind = r->entry->kind;
+	plan_set_history(plan, moves, history_release);
 	command_write(cmd, plan, assign_on_written);
 }
 
@@ -514,6 +518,7 @@ static void rebalance_moves_end(struct command *cmd)
 		rebalance_finish_count(r, r->n, r->assign ? "would get a manager" : "would move");
 	} else if (r->assign) {
 		cmd->ends_with_client = false;
+		r->entry = command_entry(cmd, HISTORY_ASSIGNED, NULL, NULL);
 		assign_next(cmd);
 	} else {
 		node_scan_free(TAKE(r->scan));

@@ -36,7 +36,7 @@ enum { READ_COLLECTIVE, READ_MEMBER, READ_WRITES, READ_FORK, READ_RESCUED, READ_
 
 /* Entries of history are named by their time, and only the oldest are ever removed. */
 static const char *const journals[] = {
-	KEY_CHANGES, KEY_EDITS, KEY_HISTORY, KEY_PRESENCE, KEY_REMOVALS};
+	KEY_CHANGES, KEY_EDITS, KEY_HISTORY, KEY_MOVES, KEY_PRESENCE, KEY_REMOVALS};
 
 struct listed_user {
 	char *key, *sealed;

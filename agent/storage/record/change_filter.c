@@ -16,6 +16,7 @@
 void change_filter_done(struct change_filter *f)
 {
 	noderange_list_done(&f->names);
+	noderange_list_done(&f->groups);
 	noderange_names_done(&f->expanded);
 	noderange_progress_free(f->progress);
 }
@@ -31,10 +32,46 @@ static void filter_add(struct change_filter *f, const char *name)
 static void filter_add_former(const char *name, void *arg)
 {
 	struct change_filter *f = arg;
-	uint32_t node;
+	uint32_t number;
 
-	if (!db_node_find(f->db, name, &node))
-		filter_add(f, name);
+	if (db_node_find(f->db, name, &number))
+		return;
+	filter_add(f, name);
+	if (!db_group_find(f->db, name, &number))
+		f->since = 0;
+}
+
+/* A node gets both keys when it is created, and a later command seldom writes both. */
+static int64_t node_created(const struct db *db, uint32_t node)
+{
+	struct db_value groups, index;
+
+	if (!db_node_own(db, node, "groups", &groups) || !db_node_own(db, node, "id.index", &index))
+		return 0;
+	return MIN(groups.mod_revision, index.mod_revision);
+}
+
+static void filter_add_nodes(struct change_filter *f, const struct bitset *nodes)
+{
+	CLEANUP(bitset_done) struct bitset all = BITSET_INIT;
+	uint32_t node, group, number;
+
+	bitset_foreach (node, nodes) {
+		const int64_t created = node_created(f->db, node);
+		const uint32_t *groups;
+		const size_t n = db_node_groups(f->db, node, &groups);
+
+		filter_add(f, db_node_name(f->db, node));
+		f->since = f->nodes ? MIN(f->since, created) : created;
+		f->nodes++;
+		for (size_t i = 0; i < n; i++)
+			bitset_add(&all, groups[i]);
+	}
+	bitset_foreach (group, &all) {
+		const char *name = db_group_name(f->db, group);
+
+		(void)!noderange_list_add(&f->groups, name, strlen(name), &number);
+	}
 }
 
 static bool filter_ignore_missing(const void *arg UNUSED, const char *name UNUSED)
@@ -55,9 +92,10 @@ static int filter_evaluate(struct change_filter *f, const char *noderange, struc
 	rc = noderange_evaluate(&source, noderange, &nodes, err);
 	if (rc < 0)
 		return rc == -EAGAIN ? rc : err_wrap(err, rc, "Invalid Noderange");
-	bitset_foreach (node, &nodes)
-		filter_add(f, db_node_name(f->db, node));
-	filter_add_former(noderange, f);
+	filter_add_nodes(f, &nodes);
+	/* A former node may have had a name that looks like a range. */
+	if (!db_node_find(f->db, noderange, &node))
+		filter_add(f, noderange);
 	f->step = CHANGE_FILTER_EXPAND;
 	return -EAGAIN;
 }
@@ -143,6 +181,13 @@ bool change_filter_has(struct change_filter *f, const char *name)
 	return noderange_list_find(&f->names, name, strlen(name), &number);
 }
 
+bool change_filter_has_group(struct change_filter *f, const char *name)
+{
+	uint32_t number;
+
+	return noderange_list_find(&f->groups, name, strlen(name), &number);
+}
+
 static bool filter_is_node(const char *name, void *arg)
 {
 	return change_filter_has(arg, name);
@@ -150,15 +195,21 @@ static bool filter_is_node(const char *name, void *arg)
 
 static bool filter_may_have(const char *name, void *arg)
 {
-	return text_eq(name, "...") || text_eq(name, DB_EVERYTHING) || change_filter_has(arg, name);
+	return text_eq(name, CHANGE_LIST_REST) || text_eq(name, DB_EVERYTHING) ||
+	       change_filter_has(arg, name);
+}
+
+static bool filter_is_in(struct change_filter *f, const struct history_entry *e, const char *list)
+{
+	return change_list_any(list, e->revision < f->since ? filter_is_node : filter_may_have, f);
 }
 
 static bool filter_is_listed(struct change_filter *f, const struct history_entry *e)
 {
-	return change_list_any(e->lists[HISTORY_GROUPS], filter_may_have, f) ||
-	       change_list_any(e->lists[HISTORY_NEW_GROUPS], filter_may_have, f) ||
-	       change_list_any(e->lists[HISTORY_NODES], filter_may_have, f) ||
-	       change_list_any(e->lists[HISTORY_NEW_NODES], filter_may_have, f);
+	return filter_is_in(f, e, e->lists[HISTORY_GROUPS]) ||
+	       filter_is_in(f, e, e->lists[HISTORY_NEW_GROUPS]) ||
+	       filter_is_in(f, e, e->lists[HISTORY_NODES]) ||
+	       filter_is_in(f, e, e->lists[HISTORY_NEW_NODES]);
 }
 
 static bool filter_accepts_change(struct change_filter *f, const struct history_entry *e)
@@ -169,27 +220,35 @@ static bool filter_accepts_change(struct change_filter *f, const struct history_
 		return false;
 	/* Restores up to 0.8.0 have not listed their nodes. */
 	if (e->kind == HISTORY_RESTORED && !e->restores)
-		return true;
+		return e->revision >= f->since;
 	return !f->by_name || filter_is_listed(f, e);
 }
 
-/* The items of HISTORY_WHAT begin with the name of an attribute, after a blank. */
-static bool item_is_about_managers(const char *item, void *arg UNUSED)
+static bool attribute_is_about_managers(const char *name, void *arg UNUSED)
 {
-	return text_starts(item + strspn(item, " "), "collective.");
+	return text_starts(name, "collective.") || text_eq(name, CHANGE_LIST_REST);
+}
+
+static bool attribute_is_about_groups(const char *name, void *arg UNUSED)
+{
+	return text_eq(name, "groups") || text_eq(name, "nodes");
 }
 
 /* An undo does not list its attributes. */
 static bool change_may_set_managers(const struct history_entry *e)
 {
-	return e->undoes || change_list_any(e->lists[HISTORY_WHAT], item_is_about_managers, NULL);
+	const char *attributes = e->lists[HISTORY_ATTRIBUTES];
+
+	if (e->lacks_moves && change_list_any(attributes, attribute_is_about_groups, NULL))
+		return true;
+	return e->undoes || change_list_any(attributes, attribute_is_about_managers, NULL);
 }
 
 static bool filter_accepts_manager(struct change_filter *f, const struct history_entry *e)
 {
 	switch (e->kind) {
 	case HISTORY_REMOVED:
-		return change_list_any(e->noderange, filter_may_have, f);
+		return filter_is_in(f, e, e->noderange);
 	case HISTORY_ASSIGNED:
 	case HISTORY_RESTORED:
 		return filter_is_listed(f, e);

@@ -22,7 +22,7 @@
 #include "model/keys.h"
 
 static const char *const folders[] = {KEY_HISTORY, KEY_CHANGES, KEY_REMOVALS, KEY_EDITS,
-	KEY_PRESENCE, KEY_INCIDENTS, KEY_REPORTS};
+	KEY_PRESENCE, KEY_INCIDENTS, KEY_REPORTS, KEY_MOVES};
 #define FOLDERS ARRAY_SIZE(folders)
 
 struct moved {
@@ -461,7 +461,9 @@ void history_set_actor(struct history_entry *e, const char *actor)
 /* The number of entries of a folder that are to be deleted. */
 static size_t history_excess(const struct history *h, size_t folder)
 {
-	size_t slack = text_eq(folders[folder], KEY_EDITS) ? HISTORY_MAX / 10 - 1 : 0;
+	bool of_commands =
+		text_eq(folders[folder], KEY_EDITS) || text_eq(folders[folder], KEY_MOVES);
+	size_t slack = of_commands ? HISTORY_MAX / 10 - 1 : 0;
 
 	if (h->in_folder[folder] <= HISTORY_MAX + slack)
 		return 0;

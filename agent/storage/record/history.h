@@ -4,12 +4,15 @@
  *
  * A key is FOLDER/<time>-<seq>: the UTC time as 20261122T075036.123456Z, and a part that no other
  * writer uses. The kind decides the folder: history/ has leaders, moves and orders, removals/ the
- * removals of nodes, edits/ what commands have changed in the database, presence/ when members went
+ * removals of nodes, edits/ what commands have changed in the database, moves/ which managers they have
+ * changed by that, presence/ when members went
  * and returned, incidents/ when a guard has killed confluent, reports/ the reports of
  * nodes that were lost, and changes/ the rest. A release
  * warns of unknown kinds in the folders that it knows, and ignores the other folders. Each folder keeps its latest HISTORY_MAX entries, so many entries of one
  * do not displace those of another. Entries are shown in the order of their revisions, because
  * clocks differ.
+ *
+ * `reason` and HISTORY_WHAT are for people. What a program has to know has a field of its own.
  */
 #ifndef RECORD_HISTORY_H
 #define RECORD_HISTORY_H
@@ -30,6 +33,7 @@
 #define HISTORY_REASON_MAX  500
 #define HISTORY_RANGE_MAX   1000
 #define HISTORY_ACTOR_MAX   32
+#define HISTORY_TASK_MAX    48
 #define HISTORY_USER_MAX    129
 #define HISTORY_LIST_MAX    3000 /* bytes of one list of an entry */
 /* An actor as history_actor() writes it. */
@@ -75,8 +79,9 @@ enum history_kind {
 	HISTORY_REPORT_LOST, /* of the nodes in the list HISTORY_NODES */
 	HISTORY_REMOVED,     /* nodes */
 	HISTORY_CHANGED,     /* nodes, groups or accounts, by one command */
+	HISTORY_MOVED,	     /* the managers that a command has changed (write/move_log.h) */
 };
-#define HISTORY_KINDS (HISTORY_CHANGED + 1)
+#define HISTORY_KINDS (HISTORY_MOVED + 1)
 /* The name in etcd and in replies: "leader", "failover", "drain-ordered", … */
 const char *history_kind_name(enum history_kind kind);
 /* One of the folders above, such as KEY_HISTORY. */
@@ -90,7 +95,8 @@ enum history_list {
 	HISTORY_NEW_GROUPS,
 	HISTORY_USERS,
 	HISTORY_USERGROUPS,
-	HISTORY_WHAT, /* "created", "location.u", "role=Operator" */
+	HISTORY_ATTRIBUTES, /* the full names of those that the command sets or clears */
+	HISTORY_WHAT,	    /* "created", "location.u", "role=Operator" */
 };
 #define HISTORY_LISTS (HISTORY_WHAT + 1)
 
@@ -126,11 +132,18 @@ struct history_entry {
 	char *objects; /* of a command, in this transaction: "nodes/n1,groups/g". NULL: it is older than 0.7.0 */
 	/* Of an entry that `restores`: the keys of accounts in this transaction, each with a line end. NULL: none. */
 	char *accounts;
-	bool restores;	   /* it is a restore of 0.9.0 or later, or the undo of one */
-	int64_t session;   /* of the command on its server, see api/peer_login.h; 0: unknown */
-	int64_t undoes;	   /* of an undo: the revision of the entry that it takes back */
-	int64_t continues; /* of a repeated undo: the revision of its first run; 0: it is the first */
-	int64_t began;	   /* of a restore: it has written nothing up to this revision */
+	bool restores;	 /* it is a restore of 0.9.0 or later, or the undo of one */
+	int64_t session; /* of the command on its server, see api/peer_login.h; 0: unknown */
+	int64_t undoes;	 /* of an undo: the revision of the entry that it takes back */
+	/* The same in all runs of one undo or restore: the label that is undone, or a checksum of the backup. "": unknown. */
+	char task[HISTORY_TASK_MAX];
+	int64_t continues; /* of a repeated one: the revision at which its first run began; 0: it is the first */
+	bool unfinished; /* a restore is running, or was interrupted */
+	/* Of HISTORY_MOVED: the key and kind of the command's own entry. */
+	char command[HISTORY_KEY_MAX];
+	enum history_kind command_kind;
+	bool lacks_moves; /* it is a HISTORY_CHANGED of 0.9.0 or earlier, which wrote no HISTORY_MOVED */
+	int64_t began; /* of a restore: it has written nothing up to this revision */
 	/* Of a failover: all former managers were shut down, so no hold-down begins. Of HISTORY_OFFLINE: the member was shut
 	 * down or drained. */
 	bool planned;
@@ -188,7 +201,7 @@ void history_release(struct history_entry *entry);
  * "moves":[{"from":"mgt2","to":"mgt1","nodes":32},{"from":"mgt2","to":"mgt3","nodes":31}]} */
 struct history_reader;
 struct history_reader *history_reader_new(const struct history *history, size_t max);
-/* The same for the entries that the filter accepts; the reader above leaves out HISTORY_CHANGED. Moves have only the nodes that
+/* The same for the entries that the filter accepts; the reader above leaves out HISTORY_CHANGED and HISTORY_MOVED. Moves have only the nodes that
  * the filter selects, and name them: {"from":"mgt2","to":"mgt1","nodes":2,"noderange":"n[1,3]"}. */
 struct history_reader *history_reader_new_filtered(
 	const struct history *history, size_t max, struct change_filter *filter);
@@ -196,6 +209,8 @@ void history_reader_free(struct history_reader *reader); /* NULL is fine */
 /* 1: *ret is the next entry; the caller frees it. 0: there are no more. -EAGAIN: call again; the
  * work is divided so that each call takes a millisecond or two at most. */
 int history_reader_next(struct history_reader *reader, json **ret) MUST_CHECK;
+/* The entry that history_reader_next() has returned last; of merged ones, the newest. It is valid as long as the reader. */
+struct history_entry *history_reader_current(const struct history_reader *reader);
 /* The latest max entries as an array, oldest first, each with its sentence as "text"
  * (wire/history_sentence.h). It works in one go, so max is meant to be a screenful. */
 json *history_latest(const struct history *history, size_t max);
@@ -244,7 +259,7 @@ void history_set_actor(struct history_entry *entry, const char *actor);
 /* True if a folder has more than HISTORY_MAX entries. The leader deletes the excess. */
 bool history_overflows(const struct history *history);
 /* Adds the deletion of the oldest of those entries, at most max of them, and returns their number.
- * The transaction needs no conditions for them, because an old entry is never written again. edits/ may
+ * The transaction needs no conditions for them, because an old entry is never written again. edits/ and moves/ may
  * exceed HISTORY_MAX by a tenth, so that only one command in a hundred causes a deletion. */
 size_t history_prune(
 	const struct history *history, struct etcd_txn *txn, const char *prefix, size_t max);

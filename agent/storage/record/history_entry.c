@@ -8,12 +8,14 @@
 #include "record/history.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "etcd/codec.h"
+#include "model/db.h"
 #include "model/keys.h"
 #include "noderange/noderange_list.h"
 #include "plan/plan_objects.h"
@@ -56,6 +58,7 @@ static const struct {
 	[HISTORY_REPORT_LOST] = {"report-lost", KEY_REPORTS},
 	[HISTORY_REMOVED] = {"removed", KEY_REMOVALS},
 	[HISTORY_CHANGED] = {"changed", KEY_EDITS},
+	[HISTORY_MOVED] = {"moved", KEY_MOVES},
 };
 
 static const char *const list_names[HISTORY_LISTS] = {
@@ -65,6 +68,7 @@ static const char *const list_names[HISTORY_LISTS] = {
 	[HISTORY_NEW_GROUPS] = "new_groups",
 	[HISTORY_USERS] = "users",
 	[HISTORY_USERGROUPS] = "usergroups",
+	[HISTORY_ATTRIBUTES] = "attributes",
 	[HISTORY_WHAT] = "what",
 };
 
@@ -180,7 +184,7 @@ static json *history_entry_to_json(const struct history_entry *e, bool ascii)
 		history_entry_set_ascii(object, "noderange", e->noderange ? e->noderange : "");
 	}
 	for (size_t i = 0; i < HISTORY_LISTS; i++) {
-		if (e->lists[i])
+		if (e->lists[i] && i != HISTORY_ATTRIBUTES)
 			json_set_str(object, list_names[i], e->lists[i]);
 	}
 	return object;
@@ -194,6 +198,17 @@ static char *history_entry_print(const struct history_entry *e, bool ascii)
 	history_entry_set_ascii(object, "batch", e->batch);
 	if (e->planned)
 		json_set_bool(object, "planned", true);
+	/* Even an empty list is stored, because an entry without one is taken for that of an earlier release. */
+	if (e->kind == HISTORY_CHANGED)
+		json_set_str(object, list_names[HISTORY_ATTRIBUTES],
+			e->lists[HISTORY_ATTRIBUTES] ? e->lists[HISTORY_ATTRIBUTES] : "");
+	if (e->kind == HISTORY_MOVED) {
+		history_entry_set_ascii(object, "command", e->command);
+		json_set_str(object, "command_kind", kinds[e->command_kind].name);
+	}
+	history_entry_set_ascii(object, "task", e->task);
+	if (e->unfinished)
+		json_set_bool(object, "unfinished", true);
 	if (e->objects)
 		json_set_str(object, "objects", e->objects);
 	if (e->accounts)
@@ -224,6 +239,10 @@ json *history_to_json(const struct history_entry *e)
 	json *object = history_entry_to_json(e, false);
 	int64_t nodes = 0;
 
+	if (e->kind == HISTORY_MOVED) {
+		json_remove(object, "kind");
+		json_set_str(object, "kind", kinds[e->command_kind].name);
+	}
 	if (*e->origin) {
 		json_remove(object, "by");
 		history_entry_set_ascii(object, "by", e->origin);
@@ -260,6 +279,8 @@ static const struct field entry_fields[] = {
 	FIELD(struct history_entry, from, "from", FIELD_STRING, FIELD_OPTIONAL),
 	FIELD(struct history_entry, to, "to", FIELD_STRING, FIELD_OPTIONAL),
 	FIELD(struct history_entry, batch, "batch", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, task, "task", FIELD_STRING, FIELD_OPTIONAL),
+	FIELD(struct history_entry, command, "command", FIELD_STRING, FIELD_OPTIONAL),
 	FIELD(struct history_entry, fence, "fence", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, began, "began", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, undoes, "undoes", FIELD_COUNT64, FIELD_OPTIONAL),
@@ -267,13 +288,15 @@ static const struct field entry_fields[] = {
 	FIELD(struct history_entry, session, "session", FIELD_COUNT64, FIELD_OPTIONAL),
 	FIELD(struct history_entry, planned, "planned", FIELD_BOOL, FIELD_OPTIONAL),
 	FIELD(struct history_entry, restores, "restores", FIELD_BOOL, FIELD_OPTIONAL),
+	FIELD(struct history_entry, unfinished, "unfinished", FIELD_BOOL, FIELD_OPTIONAL),
 	{NULL},
 };
 
-static int history_entry_decode_kind(const json *object, enum history_kind *ret, struct err *err)
+static int history_entry_decode_kind(
+	const json *object, const char *field, enum history_kind *ret, struct err *err)
 {
 	const char *name;
-	int rc = json_str(object, "kind", &name, err);
+	int rc = json_str(object, field, &name, err);
 
 	if (rc < 0)
 		return rc;
@@ -283,7 +306,7 @@ static int history_entry_decode_kind(const json *object, enum history_kind *ret,
 			return 0;
 		}
 	}
-	return err_set(err, -EINVAL, "'kind' is not known to this version");
+	return err_set(err, -EINVAL, "'%s' is not known to this version", field);
 }
 
 static int history_entry_decode_reason(const json *object, char **ret, struct err *err)
@@ -376,6 +399,34 @@ static int history_entry_decode_moves(const json *object, struct history_entry *
 	return 0;
 }
 
+/* Releases up to 0.9.0 have stored these facts only within HISTORY_WHAT, whose forms are thus a format of stored data:
+ * "undo of revision 812", "claimed", "location.u, bmc cleared, groups+=a,b". */
+static void history_entry_migrate(struct history_entry *e)
+{
+	const char *what = e->lists[HISTORY_WHAT] ? e->lists[HISTORY_WHAT] : "";
+	CLEANUP(buf_done) struct buf names = BUF_INIT(2 * HISTORY_LIST_MAX);
+
+	e->lacks_moves = true;
+	if (e->undoes) {
+		const char *blank = strrchr(what, ' ');
+
+		snprintf(e->task, sizeof(e->task), "%s", blank ? blank + 1 : what);
+		return;
+	}
+	if (text_eq(what, "claimed"))
+		what = DB_MANAGER;
+	while (*what) {
+		const char *next = strstr(what, ", ");
+		size_t len = strcspn(what, " ,=");
+
+		if (len && what[len] == '=' && strchr("+-", what[len - 1]))
+			len--;
+		(void)!buf_printf(&names, "%s%.*s", names.len ? "," : "", (int)len, what);
+		what = next ? next + 2 : "";
+	}
+	e->lists[HISTORY_ATTRIBUTES] = names.len ? buf_take(&names) : NULL;
+}
+
 int history_decode(struct history_entry *ret, const char *value, size_t len, struct err *err)
 {
 	CLEANUP(json_freep) json *object = NULL;
@@ -388,13 +439,16 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 	if (rc == 0 && !json_is_object(object))
 		rc = err_set(err, -EINVAL, "the value is not an object");
 	if (rc == 0)
-		rc = history_entry_decode_kind(object, &e.kind, err);
+		rc = history_entry_decode_kind(object, "kind", &e.kind, err);
+	if (rc == 0 && e.kind == HISTORY_MOVED)
+		rc = history_entry_decode_kind(object, "command_kind", &e.command_kind, err);
 	if (rc == 0)
 		rc = fields_read(object, entry_fields, &e, err);
 	if (rc == 0 && e.kind == HISTORY_REMOVED)
 		rc = history_entry_decode_removal(object, &e, err);
 	if (rc == 0 && (e.kind == HISTORY_CHANGED || e.kind == HISTORY_RESTORED ||
-			       e.kind == HISTORY_ASSIGNED || e.kind == HISTORY_REPORT_LOST))
+			       e.kind == HISTORY_ASSIGNED || e.kind == HISTORY_REPORT_LOST ||
+			       e.kind == HISTORY_MOVED))
 		rc = history_entry_decode_lists(object, &e, err);
 	if (rc == 0)
 		rc = history_entry_decode_reason(object, &e.reason, err);
@@ -406,6 +460,9 @@ int history_decode(struct history_entry *ret, const char *value, size_t len, str
 	}
 	e.objects = xstrdup_null(json_text(json_get(object, "objects")));
 	e.accounts = xstrdup_null(json_text(json_get(object, "accounts")));
+	if (e.kind == HISTORY_CHANGED && !e.lists[HISTORY_ATTRIBUTES] &&
+		!json_get(object, list_names[HISTORY_ATTRIBUTES]))
+		history_entry_migrate(&e);
 	*ret = e;
 	return 0;
 }

@@ -31,7 +31,7 @@ struct pair {
 
 /* Several entries that are returned as one. */
 struct sum {
-	const struct history_entry *newest;
+	struct history_entry *newest;
 	usec_t at; /* of the earliest one */
 	struct pair *pairs;
 	size_t n;
@@ -82,7 +82,7 @@ struct history_reader *history_reader_new_filtered(
 	for (at = all->prev; at != all; at = at->prev) {
 		struct history_entry *e = list_entry(at, struct history_entry, link);
 
-		if (e->kind == HISTORY_CHANGED && !filter)
+		if ((e->kind == HISTORY_CHANGED || e->kind == HISTORY_MOVED) && !filter)
 			continue;
 		history_hold(e);
 		t->entries[t->n_entries++] = e;
@@ -169,19 +169,33 @@ static void sum_add_moves(
 		pair->count.nodes += count->nodes;
 }
 
+static const char *command_key(const struct history_entry *e)
+{
+	return e->kind == HISTORY_MOVED ? e->command : e->key;
+}
+
+/* A command is shown together with its moves where these are of interest. */
+static bool history_reader_merges(const struct history_reader *t, const struct history_entry *a,
+	const struct history_entry *b)
+{
+	if (*a->batch)
+		return a->kind == b->kind && text_eq(a->batch, b->batch);
+	return t->filter && t->filter->managers && text_eq(command_key(a), command_key(b));
+}
+
 static struct sum *history_reader_sum_of(struct history_reader *t, const struct history_entry *e)
 {
-	for (size_t back = 1; *e->batch && back <= MIN(t->n_sums, (size_t)BATCHES_BACK); back++) {
+	for (size_t back = 1; back <= MIN(t->n_sums, (size_t)BATCHES_BACK); back++) {
 		struct sum *sum = &t->sums[t->n_sums - back];
 
-		if (sum->newest->kind == e->kind && text_eq(sum->newest->batch, e->batch))
+		if (history_reader_merges(t, e, sum->newest))
 			return sum;
 	}
 	return NULL;
 }
 
 /* Even when there are `max` results, an older entry may belong to one of them. */
-static void history_reader_add_entry(struct history_reader *t, const struct history_entry *e)
+static void history_reader_add_entry(struct history_reader *t, struct history_entry *e)
 {
 	struct sum *sum = history_reader_sum_of(t, e);
 
@@ -208,14 +222,14 @@ static int pair_compare(const void *a, const void *b)
 }
 
 /* Sorts the moves by name, so that the result does not depend on the number and order of the
- * transactions. */
+ * transactions. Those of a command keep their order, because it may move a node twice. */
 static json *history_reader_print(struct sum *sum)
 {
 	CLEANUP(freep) struct history_count *counts = xcalloc(sum->n + 1, sizeof(*counts));
 	struct history_entry e = *sum->newest;
 	json *object, *move;
 
-	if (sum->merged && sum->n > 1)
+	if (sum->merged && *e.batch && sum->n > 1)
 		qsort(sum->pairs, sum->n, sizeof(*sum->pairs), pair_compare);
 	for (size_t i = 0; i < sum->n; i++)
 		counts[i] = sum->pairs[i].count;
@@ -245,6 +259,11 @@ int history_reader_next(struct history_reader *t, json **ret)
 	t->printed++;
 	*ret = history_reader_print(&t->sums[t->n_sums - t->printed]);
 	return 1;
+}
+
+struct history_entry *history_reader_current(const struct history_reader *t)
+{
+	return t->sums[t->n_sums - t->printed].newest;
 }
 
 json *history_latest(const struct history *history, size_t max)

@@ -22,6 +22,7 @@
 #include "noderange/noderange_list.h"
 #include "plan/plan.h"
 #include "record/history.h"
+#include "write/move_log.h"
 #include "write/numbers.h"
 #include "write/value_encoder.h"
 #include "write/writer_slot.h"
@@ -34,6 +35,7 @@ struct writer_part {
 	struct writer_job *job;
 	struct plan_unit **units; /* points into struct writer_batch */
 	size_t n;
+	size_t slot;
 	struct history_entry *removal; /* of the job, that counts these units; NULL: none */
 };
 
@@ -61,6 +63,7 @@ struct writer_job {
 	void *arg;
 	struct value_encoder *encoder;
 	struct numbers *numbers;
+	struct move_log *moves; /* NULL: the plan has no entry of history, or only removes nodes */
 	usec_t submitted;
 	usec_t began; /* to write */
 	struct loop_timer *deadline;
@@ -531,6 +534,7 @@ static void writer_job_free(struct writer_job *job)
 	list_del(&job->link);
 	numbers_cancel(job->numbers);
 	value_encoder_free(job->encoder);
+	move_log_free(job->moves);
 	loop_timer_free(job->deadline);
 	loop_timer_free(job->resume);
 	for (size_t i = 0; i < WRITER_SLOTS; i++) {
@@ -703,6 +707,8 @@ static void writer_job_part_applied(
 	job->failures = 0;
 	if (part->removal)
 		part->removal->nodes += (int64_t)part->n;
+	if (job->moves)
+		move_log_applied(job->moves, part->slot);
 	job->applied = MAX(job->applied, revision);
 	free(TAKE(job->trouble));
 	job->limit = MIN(job->limit * 2, (size_t)WRITER_BATCH_MAX);
@@ -786,12 +792,21 @@ static enum plan_step writer_job_fill(
 			plan_stop(job->plan, err.text);
 			continue;
 		}
+		if (job->moves && !held)
+			move_log_begin(job->moves, db, unit);
+		if (job->moves && move_log_examine(job->moves, db)) {
+			job->held = unit;
+			return PLAN_MORE;
+		}
 		if (!writer_batch_takes(batch, job->plan, unit)) {
 			job->held = unit;
 			return PLAN_UNIT;
 		}
-		rc = writer_batch_add(batch, job->encoder, unit, entries, &err);
+		rc = writer_batch_add(batch, job->encoder, unit,
+			entries + (job->moves && move_log_has_moves(job->moves)), &err);
 		if (rc == 0) {
+			if (job->moves)
+				move_log_take(job->moves);
 			batch->units[batch->n++] = unit;
 			ret->n++;
 		} else if (rc == -EAGAIN || (rc == -E2BIG && batch->n > 0)) {
@@ -889,9 +904,15 @@ static void writer_job_put_entry(const struct writer_job *job, struct writer_bat
 static void writer_job_put_history(
 	struct writer_job *job, struct writer_batch *batch, struct writer_part *part)
 {
-	struct history_entry **removal = &job->removals[batch - job->writer->batches];
+	struct history_entry **removal = &job->removals[part->slot];
 	struct history_entry entry = *plan_history(job->plan);
+	const struct history_entry *moves =
+		job->moves ? move_log_entry(job->moves, part->slot) : NULL;
 
+	if (moves)
+		history_put(batch->txn, job->writer->prefix, moves);
+	if (entry.kind == HISTORY_MOVED)
+		return;
 	if (entry.with)
 		writer_job_put_entry(job, batch, part, *entry.with);
 	if (entry.kind == HISTORY_REMOVED) {
@@ -984,7 +1005,8 @@ static void writer_job_measure(struct writer_job *job)
 static void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 {
 	struct writer *w = job->writer;
-	struct writer_part part = {.job = job, .units = batch->units + batch->n};
+	struct writer_part part = {
+		.job = job, .units = batch->units + batch->n, .slot = (size_t)(batch - w->batches)};
 	struct err why = {""};
 	int64_t record_rev = 0;
 	enum plan_step step;
@@ -1025,12 +1047,15 @@ static void writer_job_step(struct writer_job *job, struct writer_batch *batch)
 /* Moves the job from writer->waiting to writer->jobs. */
 static void writer_job_begin(struct writer_job *job)
 {
+	const struct history_entry *entry = plan_history(job->plan);
 	struct writer *w = job->writer;
 
 	list_del(&job->link);
 	list_add_tail(&w->jobs, &job->link);
 	w->n_waiting--;
 	w->n_jobs++;
+	if (entry && entry->kind != HISTORY_REMOVED)
+		job->moves = move_log_new(entry, w->config.identity->name);
 	job->phase = WRITER_WRITING;
 	job->began = loop_now(w->config.loop);
 	writer_job_set_deadline(job);

@@ -200,6 +200,21 @@ def test_history_names_the_member_where_the_command_was_typed(servers):
 
 
 @pytest.mark.needs("root")
+def test_a_reader_gets_the_values_of_nodes_but_no_secret(servers):
+    mgt1 = servers[0]
+    mgt1.run("nodedefine v1 location.u=7 bmcpass=hunter2 crypted.rootpassword=hunter2")
+
+    def work():
+        with Session(mgt1.socket) as session:
+            session.send({"collective": {"operation": "changes", "noderange": "v1", "values": True}})
+            return session.receive()["collective"]["history"][0]["values"]
+
+    values = {row["attribute"]: row["to"] for row in as_reader(work)}
+    assert [values[name] for name in ("location.u", "secret.hardwaremanagementpassword", "crypted.rootpassword")] == [
+        "7", "********", "********"]
+
+
+@pytest.mark.needs("root")
 def test_refusals_are_logged_but_cannot_fill_the_disk(servers):
     mgt1 = servers[0]
 

@@ -77,6 +77,40 @@ def test_members_nodes_and_restores(world, tmp_path):
     assert not any(secret in stored for secret in ["hunter2", *world.tokens])
 
 
+def values(member, noderange):
+    answer = member.collective("history", "--changes", noderange)
+    assert (answer.rc, answer.err) == (0, ""), answer
+    return [line.strip() for line in answer.out.splitlines() if line.startswith(" ") and "id.index" not in line]
+
+
+@pytest.mark.takes(4)
+def test_former_and_new_values_are_shown_while_etcd_has_them(world):
+    mgt1, _ = world.collective(2)
+    mgt1.run("nodegroupdefine rack")
+    mgt1.run("nodedefine n1-n300 groups=rack location.u=1")
+    compacted = world.etcd.revision()
+    mgt1.run("nodeattrib n1-n300 location.u={n1} bmcpass=hunter2 crypted.rootpassword=hunter2")
+    mgt1.run("nodeattrib n300 bmcpass=hunter3", "info.note=a\tb " + "x" * 600)
+    mgt1.run("nodegroupattrib rack location.row=7 bmcuser=hunter2")
+    mgt1.run("nodeattrib n300 -c location.u")
+    later = ["n300: crypted.rootpassword: (unset) -> ********",
+             "n300: location.u: 1 -> {n1}",
+             "n300: secret.hardwaremanagementpassword: (unset) -> ********",
+             "n300: info.note: (unset) -> a?b " + "x" * 496 + "...",
+             "n300: secret.hardwaremanagementpassword: ******** -> ********",
+             "group rack: location.row: (unset) -> 7",
+             "group rack: secret.hardwaremanagementuser: (unset) -> ********",
+             "n300: location.u: {n1} -> (unset)"]
+    assert values(mgt1, "n300") == ["n300: groups: (unset) -> rack", "n300: location.u: (unset) -> 1", *later]
+    last = json.loads(mgt1.collective("history", "--changes", "n300", "--json").out)["history"][-1]
+    assert last["values"] == [{"kind": "node", "name": "n300", "attribute": "location.u", "from": "{n1}", "to": None}]
+    many = mgt1.collective("history", "--changes", "rack")
+    assert "->" not in many.out and "more than 100 nodes" in many.err
+
+    world.etcd.compact(compacted)
+    assert values(mgt1, "n300") == later and len(mgt1.history(args=("--changes", "n300"))) == 5
+
+
 @pytest.mark.slow
 @pytest.mark.takes(20)
 def test_the_oldest_removals_are_deleted(world):

@@ -5,10 +5,13 @@ import re
 
 import pytest
 
+from harness import EVENTUALLY
+from harness.base.wait import wait_until
 from harness.member.backup import collective, save
 from harness.member.users import ask, stored
 from harness.member.users import make_members  # noqa: F401 (a fixture)
 
+DRIFT = 3
 PARTIAL = 4
 
 
@@ -141,3 +144,34 @@ def test_one_attribute_of_200_nodes_costs_200_keys(members, tmp_path):
     written = [key.key for folder in ("nodes/", "groups/") for key in world.etcd.list(world.key(folder))
                if key.mod_revision > since]
     assert sorted(written) == sorted(world.key(f"nodes/n{number}/custom.a7") for number in range(1, 201))
+
+
+def interrupt(member, world, *args):
+    """Kills the agent after the first transaction of a restore, and starts it again."""
+    since = world.etcd.revision()
+    command = member.spawn("restore", *args)
+    wait_until(lambda: world.etcd.get(world.key("nodes/n1/location.u")).mod_revision > since, "the first node",
+               every=0.001)
+    member.kill()
+    command.communicate(timeout=EVENTUALLY)
+    assert command.returncode == 1
+    member.start()
+    wait_until(lambda: member.collective("restore", *args, "--dry-run").rc == DRIFT, "the agent to be back")
+
+
+@pytest.mark.takes(30)
+def test_the_undo_of_a_repeated_restore_includes_the_interrupted_run(members, tmp_path):
+    mgt1, mgt2, world = members[0], members[1], members[0].world
+    mgt1.run("nodedefine n1-n2000 location.u=present")
+    for name in ("wrong", "right"):
+        save(tmp_path / name, {"nodes": {f"n{number}": {"location.u": {"value": name}} for number in range(1, 2001)}})
+    interrupt(mgt1, world, str(tmp_path / "right"), "--merge")
+    mgt2.run("nodedefine between")
+    collective(mgt2, *restore(mgt2, str(tmp_path / "right"), "--merge"))
+    assert mgt2.run("nodelist location.u!=present") == "between\n"
+
+    # The restore of another backup is no repetition.
+    interrupt(mgt1, world, str(tmp_path / "wrong"), "--merge")
+    half = mgt1.run("nodelist location.u=wrong")
+    collective(mgt1, *restore(mgt1, str(tmp_path / "right"), "--merge"))
+    assert mgt1.run("nodelist location.u=wrong") == half != ""

@@ -328,7 +328,9 @@ def test_a_long_loop_hides_no_command_and_is_undone_as_one(new_site):
     assert len(site.etcd.list(site.key("edits/"))) < 1200
     revisions = [int(line.split()[3]) for line in changes(site, "-n", "0")]
     assert len(revisions) == 2403 and revisions == sorted(revisions) and len(changes(site, "-n", "1500")) == 1500
-    assert [line.split()[3] for line in changes(site, "gpu7", "-n", "1")] == [str(removal)]
+    pruned, *values = changes(site, "gpu7", "-n", "1")
+    assert pruned.split()[3] == str(removal)
+    assert "    gpu7: secret.hardwaremanagementpassword: ******** -> (unset)" in values
     assert "see collective history" in undo(site, str(removal - 1), rc=1).err
     assert "200 nodes are back" in undo(site, str(removal)).out
 

@@ -274,10 +274,11 @@ class Agent:
         return self.ask("show", timeout=5, verbose=verbose)
 
     def history(self, *kinds, args=()):
-        """The lines of `collective history` with these kinds, or all, as "KIND: SENTENCE"."""
+        """The lines of `collective history` with these kinds, or all, as "KIND: SENTENCE". Values are left out."""
         answer = self.collective("history", "-n", "0", *args)
         assert answer.rc == 0, answer
-        rows = [(line + " ").split(None, 4)[4].split(" ", 1) for line in answer.out.splitlines()]
+        rows = [(line + " ").split(None, 4)[4].split(" ", 1) for line in answer.out.splitlines()
+                if not line.startswith(" ")]
         return [f"{kind}: {text.strip()}" for kind, text in rows if not kinds or kind in kinds]
 
     def machines(self):

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "backup/undo_choice.h"
@@ -24,8 +25,9 @@ struct made {
 	int64_t session, undoes;
 	int hours; /* ago */
 	bool user; /* it has changed a user, not a node */
-	const char *what;
+	const char *task;
 	int64_t continues;
+	bool unfinished;
 };
 
 /* clang-format off */
@@ -97,7 +99,8 @@ static void add(struct history *history, const struct made *made)
 	entry->session = made->session;
 	entry->undoes = made->undoes;
 	entry->continues = made->continues;
-	entry->lists[HISTORY_WHAT] = xstrdup_null(made->what);
+	entry->unfinished = made->unfinished;
+	snprintf(entry->task, sizeof(entry->task), "%s", made->task ? made->task : "");
 	entry->lists[made->user ? HISTORY_USERS : HISTORY_NODES] = xstrdup("x");
 	kv.value = value = history_encode(entry);
 	kv.value_len = strlen(value);
@@ -191,7 +194,7 @@ START_TEST(a_loop_elsewhere_may_hide_the_command_of_the_caller)
 }
 END_TEST
 
-#define UNDO(revision, of, text) revision, EDIT, "root", "mgt1", .undoes = of, .what = text
+#define UNDO(revision, of, text) revision, EDIT, "root", "mgt1", .undoes = of, .task = text
 
 /* clang-format off */
 static const struct {
@@ -210,7 +213,7 @@ static const struct {
 /* clang-format on */
 
 static const struct history_entry undo_of_10 = {
-	.revision = 20, .undoes = 10, .lists[HISTORY_WHAT] = (char[]){"10"}};
+	.kind = EDIT, .revision = 20, .undoes = 10, .task = "10"};
 
 START_TEST(a_repeated_undo_includes_its_earlier_runs)
 {
@@ -227,6 +230,40 @@ START_TEST(a_repeated_undo_includes_its_earlier_runs)
 			ck_assert_int_eq(buf_printf(&runs, "%d ", (int)entry->revision), 0);
 	}
 	ck_assert_str_eq(buf_cstr(&runs), repetitions[_i].runs);
+	history_free(history);
+}
+END_TEST
+
+#define RESTORE(revision, backup) revision, HISTORY_RESTORED, "root", "mgt1", .task = backup
+
+/* clang-format off */
+static const struct {
+	struct made entries[4];
+	int64_t first; /* run that a restore of "a" continues, which began after revision 15 */
+} restores[] = {
+	{{{RESTORE(11, "a"), .unfinished = true}}, 11},
+	{{{RESTORE(11, "a"), .unfinished = true}, {12, EDIT, "bob", "mgt1"}, {RESTORE(13, "a"), .unfinished = true}}, 11},
+	{{{RESTORE(11, "b"), .unfinished = true}}, 0},
+	{{{RESTORE(11, "a")}}, 0},
+	{{{RESTORE(11, "a"), .unfinished = true}, {RESTORE(12, "a"), .continues = 11}}, 0},
+	/* It has gone on without its client. */
+	{{{RESTORE(16, "a")}}, 16},
+	{{{RESTORE(11, "a"), .unfinished = true}, {UNDO(12, 11, "11")}}, 0},
+	/* No undo would reach these. */
+	{{{RESTORE(11, "a"), .unfinished = true, .hours = 25}}, 0},
+	{{{RESTORE(11, "a"), .unfinished = true}, {12, HISTORY_RESCUED, "root", "mgt1"}}, 0},
+};
+/* clang-format on */
+
+START_TEST(a_restore_continues_the_interrupted_runs_of_its_backup)
+{
+	const struct history_entry restore = {
+		.kind = HISTORY_RESTORED, .at = NOW, .began = 15, .task = "a"};
+	struct history *history = history_new();
+
+	for (const struct made *made = restores[_i].entries; made->revision; made++)
+		add(history, made);
+	ck_assert_int_eq(undo_first_run(history, &restore), restores[_i].first);
 	history_free(history);
 }
 END_TEST
@@ -267,6 +304,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, a_loop_elsewhere_may_hide_the_command_of_the_caller, 0, 2);
 	tcase_add_loop_test(
 		t, a_repeated_undo_includes_its_earlier_runs, 0, (int)ARRAY_SIZE(repetitions));
+	tcase_add_loop_test(t, a_restore_continues_the_interrupted_runs_of_its_backup, 0,
+		(int)ARRAY_SIZE(restores));
 	tcase_add_test(t, a_first_run_that_was_pruned_is_known_from_the_second);
 	tcase_add_test(t, only_an_undo_of_the_chosen_commands_counts_as_running);
 	suite_add_tcase(s, t);

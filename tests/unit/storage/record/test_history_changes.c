@@ -212,6 +212,23 @@ static const struct {
 		      " location.u\"}"},
 	{"changes/9", "{\"kind\":\"restored\"}"},
 	{"removals/10", "{\"kind\":\"removed\",\"nodes\":1,\"requested\":1,\"noderange\":\"n70\"}"},
+	/* Of 0.9.0, which has stored no attributes and no moves of commands. */
+	{"edits/11", "{\"kind\":\"changed\",\"noderange\":\"o1\",\"what\":\"bmc cleared, "
+		     "groups+=a,b\"}"},
+	{"edits/12", "{\"kind\":\"changed\",\"noderange\":\"o1\",\"what\":\"claimed\"}"},
+	/* The text does not count. */
+	{"edits/13", "{\"kind\":\"changed\",\"noderange\":\"p1\",\"attributes\":\"\",\"what\":"
+		     "\"collective.manager=a\"}"},
+	{"edits/14", "{\"kind\":\"changed\",\"noderange\":\"p[1:2]\",\"attributes\":\"groups\","
+		     "\"what\":\"x\"}"},
+	{"moves/15", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "14\",\"command_kind\":\"changed\",\"what\":\"x\","
+		     "\"moves\":[{\"to\":\"b\",\"nodes\":1,\"noderange\":\"p2\"}]}"},
+	{"edits/16", "{\"kind\":\"changed\",\"noderange\":\"p2\",\"attributes\":\"collective."
+		     "manager\",\"what\":\"y\"}"},
+	{"moves/17", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "16\",\"command_kind\":\"changed\",\"what\":\"y\","
+		     "\"moves\":[{\"from\":\"b\",\"nodes\":1,\"noderange\":\"p2\"}]}"},
 };
 
 static const struct {
@@ -225,6 +242,10 @@ static const struct {
 	{true, "n3,n4,n5", "n[3,5]: a -> b; n4: a -> c|a restore was run: n4: location.u|"},
 	{true, "m2", "nodes without a manager were assigned|"},
 	{true, "n70", "n70: a -> b|1 node (n70) was removed|"},
+	{true, "o1", "o1: bmc cleared, groups+=a,b|o1: claimed|"},
+	{true, "p1", ""},
+	{true, "p2", "p2: (none) -> b: x|p2: b -> (none): y|"},
+	{false, "p2", "a restore was run|p[1:2]: x|p2: y|"},
 	{false, "n1", "n[1:2]: location.u|a restore was run|"},
 	{false, "n4", "a restore was run: n4: location.u|a restore was run|"},
 };

@@ -14,6 +14,7 @@
 #include "io/loop.h"
 #include "model/db.h"
 #include "plan/plan_objects.h"
+#include "write/move_log.h"
 
 /* ---- the world ---- */
 
@@ -103,6 +104,46 @@ bool db_is_ours(const char *key UNUSED, size_t len UNUSED)
 {
 	ck_abort_msg("the writer lists objects without an entry of history");
 	return false;
+}
+
+/* Nor does it record moves. The real log would need the real database. */
+struct move_log *move_log_new(const struct history_entry *command UNUSED, const char *member UNUSED)
+{
+	ck_abort_msg("the writer records moves without an entry of history");
+	return NULL;
+}
+
+void move_log_free(struct move_log *log)
+{
+	ck_assert_ptr_null(log);
+}
+
+void move_log_begin(struct move_log *log UNUSED, const struct db *db UNUSED,
+	const struct plan_unit *unit UNUSED)
+{
+}
+
+bool move_log_examine(struct move_log *log UNUSED, const struct db *db UNUSED)
+{
+	return false;
+}
+
+bool move_log_has_moves(const struct move_log *log UNUSED)
+{
+	return false;
+}
+
+void move_log_take(struct move_log *log UNUSED)
+{
+}
+
+const struct history_entry *move_log_entry(struct move_log *log UNUSED, size_t slot UNUSED)
+{
+	return NULL;
+}
+
+void move_log_applied(struct move_log *log UNUSED, size_t slot UNUSED)
+{
 }
 
 int64_t db_revision(const struct db *db)
