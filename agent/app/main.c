@@ -24,6 +24,7 @@
 #include "core/coord.h"
 #include "core/failover.h"
 #include "core/rekey.h"
+#include "core/switchover.h"
 #include "findings/findings.h"
 #include "follow/permit.h"
 #include "hookrun/hooks_runner.h"
@@ -114,7 +115,7 @@ static void print_help(void)
 static int print_states(const char *format)
 {
 	static const struct sm_machine *const others[] = {&rekey_machine, &failover_machine,
-		&builtin_etcd_machine, &bridge_machine, &permit_machine};
+		&builtin_etcd_machine, &bridge_machine, &permit_machine, &switchover_machine};
 	CLEANUP(buf_done) struct buf text = BUF_INIT((size_t)1 << 20);
 	int (*print)(const struct sm_machine *machine, struct buf *b) = NULL;
 	int rc;

@@ -15,6 +15,8 @@ int backup_password(struct call *call, bool twice, char **ret, struct err *err) 
 /* Writes a dump without keys that is marked with DUMP_EXACT. Prints only errors, and returns the exit status.
  * nodes: the names of the only nodes in it; NULL: all. */
 int dump_before_restore(struct call *call, const char *folder, const json *nodes);
+/* The same of the whole database. It needs no quorum, and prints nothing. */
+int dump_exact(struct call *call, const char *folder, struct err *err) MUST_CHECK;
 
 struct dump_standalone {
 	/* From confluent's own database; each may be NULL. */

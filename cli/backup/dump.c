@@ -573,6 +573,20 @@ int dump_before_restore(struct call *call, const char *folder, const json *nodes
 	return dump_write(call, &d, folder, request);
 }
 
+int dump_exact(struct call *call, const char *folder, struct err *err)
+{
+	CLEANUP(dump_state_done) struct dump_state d = {.files = dump_files_new(false)};
+	json *request = command_request("dump");
+	int rc;
+
+	json_set_bool(request, "parts", true);
+	json_set_bool(request, "without_quorum", true);
+	json_set_bool(dump_files_globals(d.files), DUMP_EXACT, true);
+	rc = rows_answer(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end, err);
+	progress_end();
+	return rc < 0 ? rc : dump_save(&d, folder, err);
+}
+
 /* Adds what only confluent's own database has. An import that takes the users also stores a UUID. */
 static void dump_add_own(struct dump_state *d, const struct dump_standalone *standalone)
 {

@@ -237,7 +237,8 @@ static json *upload_make_entry(struct restore_upload *u, const json *object, boo
 
 	while (!node && json_get(entry, "nodes"))
 		json_remove(entry, "nodes");
-	if (!node || !u->manager || !json_is_object(entry) || upload_value(u, object, MANAGER))
+	if (!node || !u->manager || !json_is_object(entry) || upload_value(u, object, MANAGER) ||
+		json_get(u->managed_elsewhere, json_name(object)))
 		return entry;
 	if (upload_may_manage(u, object)) {
 		json_remove(entry, MANAGER);

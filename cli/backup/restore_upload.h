@@ -15,7 +15,7 @@ struct restore_files;
 struct restore_upload {
 	struct call *call;
 	const struct restore_files *files;
-	const char *mode; /* "empty", "merge", "replace" or "add" */
+	const char *mode; /* "empty", "merge", "replace", "present" or "add" */
 	bool without_secrets;
 	bool dry_run;
 	bool offers_copy; /* the agent answers "needs_copy" instead of overwriting or deleting */
@@ -23,6 +23,7 @@ struct restore_upload {
 	bool may_refuse;  /* an answer with "problems" is returned, not printed */
 	/* For the nodes that have none in the backup, unless their candidates exclude it. NULL: they get none. */
 	const char *manager;
+	const json *managed_elsewhere; /* an object with the nodes that do not get it */
 	bool preview, keep_managers;
 	const char *only;
 	const json *deletes; /* the number of deletions that was confirmed; NULL: any */

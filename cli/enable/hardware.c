@@ -15,14 +15,16 @@
 #include "cli/enable/hardware_import.h"
 #include "cli/enable/hardware_present.h"
 #include "cli/enable/hardware_read.h"
+#include "cli/enable/hardware_return.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/enable/hardware_state.h"
 #include "cli/enable/hardware_steps.h"
 #include "cli/frame/ask.h"
+#include "wire/phase_file.h"
 
-#define FIRST_PHASE                                                                                \
+#define FIRST_STAGE                                                                                \
 	(STEP_READ | STEP_DROPIN | STEP_STOP | STEP_STOP_AGENT | STEP_FILES | STEP_UNFOLLOW |      \
-		STEP_GUARD | STEP_START | STEP_START_AGENT | STEP_NO_IMPORT)
+		STEP_GUARD | STEP_START | STEP_START_AGENT)
 
 static const char *const fed_notes[] = {
 	"In fed mode, confluent does not:",
@@ -174,14 +176,6 @@ static bool enable_imports_own(const struct hardware_state *state)
 	       (hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f));
 }
 
-static int enable_note_import(const struct hardware_state *state, struct err *err)
-{
-	CLEANUP(freep) char *note = file_join(state->folder, HARDWARE_IMPORTED);
-	int rc = server_set_note(&server_paths, SERVER_IMPORTING, false, err);
-
-	return rc == 0 && enable_imports_own(state) ? file_replace(note, "", 0, 0600, err) : rc;
-}
-
 static int enable_import(struct hardware_import *import, const struct hardware_state *state)
 {
 	const struct hardware_facts *f = &state->facts;
@@ -203,6 +197,8 @@ static int enable_try(struct hardware_import *import, const struct hardware_stat
 	/* the first request to a standalone agent would found a collective */
 	import->offline = !state->member || !f->member;
 	import->bundle = import->offline && f->member ? bundle : NULL;
+	if (read && steps & STEP_RETURN && hardware_return_try(state) != CLI_OK)
+		return CLI_FAILED;
 	if (read && !state->tool) {
 		import->folder = HARDWARE_DUMP;
 		status = hardware_import(import);
@@ -222,20 +218,20 @@ static int enable_failed(struct call *call, const struct err *err)
 	if (*err->text)
 		output_line(call->err, "%s%s", err->text, client_remedy(err->text));
 	return command_failed(call,
-		"repeat 'collective hardware enable' to continue, or return to the former "
-		"state with 'collective hardware disable'");
+		"repeat 'collective hardware enable' to continue, or let confluent run on its own "
+		"with 'collective hardware disable'");
 }
 
 /* Afterwards the agent answers, confluent has greeted, and its folder has only its own files: the state is read anew. */
-static int enable_first_phase(
+static int enable_first_stage(
 	struct call *call, struct hardware_state *state, unsigned steps, struct err *err)
 {
-	int rc = hardware_run_steps(hardware_enable_actions, steps & FIRST_PHASE, state, err);
+	int rc = hardware_run_steps(hardware_enable_actions, steps & FIRST_STAGE, state, err);
 
-	if (rc < 0 || !(steps & FIRST_PHASE))
+	if (rc < 0 || !(steps & FIRST_STAGE))
 		return rc;
 	hardware_state_done(state);
-	return hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, state, err);
+	return hardware_state_read(call, state, err);
 }
 
 static int enable_note_feeding(const struct hardware_facts *f, struct err *err)
@@ -248,16 +244,52 @@ static int enable_note_feeding(const struct hardware_facts *f, struct err *err)
 	return rc == 0 ? server_do(SYSTEMCTL("daemon-reload"), err) : rc;
 }
 
-/* The notes tell `disable` which database confluent is to get. */
-static int enable_note_begin(const struct hardware_state *state, struct err *err)
+static int enable_begin(struct hardware_state *state, unsigned steps, struct err *err)
 {
+	CLEANUP(freep) char *roles = file_join(server_paths.folder, SERVER_ROLES);
+	enum switchover_phase phase = hardware_plan_first_phase(&state->facts);
 	int rc = hardware_folder_forget_next(&state->confluent, err);
 
+	if (phase == PHASE_ENABLED && steps & ~STEP_IMPORT)
+		phase = PHASE_CONNECTING;
 	if (rc == 0)
-		rc = server_set_note(&server_paths, SERVER_ROLES, false, err);
-	if (rc == 0 && hardware_plan_begins(&state->facts))
-		rc = server_set_note(&server_paths, SERVER_ENABLING, true, err);
-	return rc;
+		rc = file_remove(roles, err);
+	return rc == 0 ? hardware_state_move(state, phase, err) : rc;
+}
+
+/* From here on the collective has the present database. */
+static int enable_imported(struct hardware_state *state, struct err *err)
+{
+	const struct hardware_facts *f = &state->facts;
+	enum switchover_phase phase = f->phase == PHASE_ENABLED ? PHASE_ENABLED : PHASE_CONNECTING;
+	int rc;
+
+	if (!enable_imports_own(state) &&
+		(f->phase == PHASE_WITHOUT_USERS ||
+			(f->phase == PHASE_IMPORTING && f->database && !f->archived)))
+		phase = PHASE_WITHOUT_USERS;
+	rc = hardware_state_move(state, phase, err);
+	if (rc < 0)
+		return rc;
+	enable_forget_saved();
+	return hardware_record_forget(err);
+}
+
+static int disable_carry_out(struct hardware_state *state, unsigned steps, struct err *err);
+
+/* The agent could compare the databases only after it had taken confluent's place. Confluent gets that back. */
+static int enable_take_back(struct hardware_state *state, bool was_stopped)
+{
+	struct err err = {""};
+	unsigned steps = 0;
+	int rc = hardware_plan_disable(&state->facts, &steps, &err);
+
+	if (was_stopped)
+		steps &= ~(unsigned)STEP_START;
+	if (rc < 0 || disable_carry_out(state, steps, &err) < 0)
+		return enable_failed(state->call, &err);
+	return command_failed(
+		state->call, "nothing was changed, and confluent is on its own again");
 }
 
 /* noted: enable_try() has printed the notes of the import. */
@@ -269,33 +301,43 @@ static int enable_carry_out(
 	const char *told = hardware_plan_why_fed(&state->facts);
 	/* see enable_note_feeding() */
 	bool changed = told && state->facts.dropin == DROPIN_FED;
+	const bool was_stopped = state->facts.unit != UNIT_RUNNING;
 	struct err err = {""};
+	CLEANUP(closep) int lock = phase_file_lock(state->folder, &err);
+	int returned = CLI_OK;
 
-	if (enable_note_begin(state, &err) < 0 ||
-		enable_first_phase(call, state, steps, &err) < 0 ||
+	if (lock < 0 || enable_begin(state, steps, &err) < 0 ||
+		enable_first_stage(call, state, steps, &err) < 0 ||
 		enable_note_feeding(&state->facts, &err) < 0)
 		return enable_failed(call, &err);
 	if (!told && hardware_plan_why_fed(&state->facts))
 		output_line(call->err, "%s", hardware_plan_why_fed(&state->facts));
-	steps = (steps & FIRST_PHASE) | hardware_plan_rest(&state->facts);
+	steps = (steps & FIRST_STAGE) | hardware_plan_rest(&state->facts);
+	if (steps & STEP_RETURN)
+		returned = hardware_return(state);
+	if (returned == HARDWARE_DIVERGED)
+		return enable_take_back(state, was_stopped);
+	if (returned != CLI_OK)
+		return enable_failed(call, &err);
 	if (steps & STEP_IMPORT) {
 		enable_prepare_import(&import, call, state);
 		import.noted = noted;
-		if (enable_import(&import, state) != CLI_OK || enable_note_import(state, &err) < 0)
+		if (enable_import(&import, state) != CLI_OK)
 			return enable_failed(call, &err);
-		enable_forget_saved();
 		changed |= !state->facts.dump || hardware_import_added(&import);
 	}
-	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_PHASE, state, &err) < 0)
+	if (!(steps & STEP_LATER) && enable_imported(state, &err) < 0)
 		return enable_failed(call, &err);
-	if (!(steps & STEP_LATER) &&
-		server_set_note(&server_paths, SERVER_ENABLING, false, &err) < 0)
+	if (hardware_run_steps(hardware_enable_actions, steps & ~FIRST_STAGE, state, &err) < 0)
+		return enable_failed(call, &err);
+	if (state->facts.phase == PHASE_CONNECTING &&
+		hardware_state_move(state, PHASE_ENABLED, &err) < 0)
 		return enable_failed(call, &err);
 	if (steps & STEP_LATER)
 		status = "confluent is waiting for nodes, because this server is not in a "
 			 "collective yet: create one (collective invite) or join one (collective "
 			 "join), then repeat this command to import them";
-	changed |= (steps & ~(STEP_IMPORT | STEP_NO_IMPORT | STEP_LATER)) != 0;
+	changed |= (steps & ~(STEP_IMPORT | STEP_LATER)) != 0;
 	return hardware_print_status(
 		call, hardware_enable_actions, steps, status, &import, changed);
 }
@@ -305,7 +347,7 @@ static int enable_run(struct call *call, struct hardware_state *state, unsigned 
 	CLEANUP(hardware_import_done) struct hardware_import trial;
 	const struct hardware_facts *f = &state->facts;
 	bool dry_run = call_option(call, "dry-run") != NULL;
-	bool asks = steps & (STEP_START | STEP_IMPORT | STEP_FOLLOW);
+	bool asks = steps & (STEP_START | STEP_RETURN | STEP_IMPORT | STEP_FOLLOW);
 	bool fed = steps & STEP_START && hardware_plan_why_fed(f);
 	struct hardware_read count = {0};
 	const struct hardware_read *read = NULL;
@@ -347,7 +389,7 @@ static int hardware_enable(struct call *call)
 	unsigned steps = 0;
 	int status;
 
-	if (hardware_state_read(call, call->count > 1 ? call->args[1] : NULL, &state, &err) < 0)
+	if (hardware_state_read(call, &state, &err) < 0)
 		return command_failed(call, err.text);
 	/* confluent follows only after the import, and nodes that were deleted since must not return */
 	if (call_option(call, "if-needed") && state.facts.dump &&
@@ -374,7 +416,7 @@ static const char *const *disable_notes(const struct hardware_facts *f, unsigned
 {
 	if (steps & STEP_SWITCH)
 		return present_notes;
-	return steps & STEP_START && !f->withdrawn ? unfinished_notes : NULL;
+	return steps & STEP_START && hardware_plan_is_unfinished(f) ? unfinished_notes : NULL;
 }
 
 static const char *disable_status(const struct hardware_facts *f, unsigned steps)
@@ -384,7 +426,7 @@ static const char *disable_status(const struct hardware_facts *f, unsigned steps
 	if (steps & STEP_SWITCH)
 		return "confluent runs on its own again, with the present database";
 	/* The interrupted command has already chosen the database. */
-	if (f->withdrawn)
+	if (f->phase == PHASE_LEAVING)
 		return "confluent runs on its own again";
 	return "confluent runs on its own again, with its former database";
 }
@@ -398,13 +440,19 @@ static int disable_refused(struct call *call, const struct err *err)
 
 static int disable_carry_out(struct hardware_state *state, unsigned steps, struct err *err)
 {
-	int rc = hardware_run_steps(hardware_disable_actions, steps, state, err);
+	const enum switchover_phase last = hardware_plan_last_phase(&state->facts);
+	CLEANUP(closep) int lock = phase_file_lock(state->folder, err);
+	/* This stores the phase of a former release before the files change that it was derived from. */
+	int rc = lock < 0 ? lock : hardware_state_move(state, state->facts.phase, err);
 
+	if (rc == 0)
+		rc = hardware_run_steps(hardware_disable_actions, steps, state, err);
 	if (rc < 0)
 		return rc;
 	if (hardware_plan_returns(&state->facts))
 		hardware_present_set_roles(state);
-	return server_remove_dropin(&server_paths, err);
+	rc = hardware_state_move(state, last, err);
+	return rc == 0 ? server_remove_dropin(&server_paths, err) : rc;
 }
 
 static int hardware_disable(struct call *call)
@@ -413,9 +461,10 @@ static int hardware_disable(struct call *call)
 	const struct hardware_action *actions = hardware_disable_actions;
 	struct err err = {""};
 	bool dry_run = call_option(call, "dry-run") != NULL;
+	const char *status;
 	unsigned steps = 0;
 
-	if (hardware_state_read(call, NULL, &state, &err) < 0)
+	if (hardware_state_read(call, &state, &err) < 0)
 		return command_failed(call, err.text);
 	if (hardware_plan_disable(&state.facts, &steps, &err) < 0)
 		return disable_refused(call, &err);
@@ -426,7 +475,8 @@ static int hardware_disable(struct call *call)
 			NULL, false);
 	hardware_print_plan(call, actions, steps, disable_notes(&state.facts, steps), NULL);
 	fflush(call->out);
-	if (steps & STEP_EXPORT &&
+	/* The trial would replace the database that an interrupted command has made. */
+	if (steps & STEP_EXPORT && state.facts.phase != PHASE_LEAVING &&
 		hardware_present_try(&state, dry_run || !call_option(call, "yes"), &err) < 0) {
 		err_wrap(&err, 0, HARDWARE_NO_PRESENT);
 		return disable_refused(call, &err);
@@ -437,12 +487,12 @@ static int hardware_disable(struct call *call)
 	if (!ask_continue(call, command_text_out(call)))
 		return CLI_FAILED;
 	hardware_forget_dump();
+	status = disable_status(&state.facts, steps);
 	if (disable_carry_out(&state, steps, &err) < 0) {
 		output_line(call->err, "%s", err.text);
 		return command_failed(call, "repeat 'collective hardware disable' to continue");
 	}
-	return hardware_print_status(
-		call, actions, steps, disable_status(&state.facts, steps), NULL, true);
+	return hardware_print_status(call, actions, steps, status, NULL, true);
 }
 
 /* ---- show ---- */
@@ -489,7 +539,7 @@ static int hardware_show(struct call *call)
 	struct err err = {""};
 	struct output *w;
 
-	if (hardware_state_read(call, NULL, &state, &err) < 0)
+	if (hardware_state_read(call, &state, &err) < 0)
 		output_line(call->err, "%s", err.text);
 	if (!state.facts.root)
 		return command_failed(call, "only root may query confluent");
@@ -520,9 +570,8 @@ int run_gencert(struct call *call)
 	struct err err = {""};
 
 	if (geteuid() != 0 || !file_exists(HARDWARE_PROGRAMS) ||
-		!server_is_confluent(call->socket) ||
-		hardware_state_read(call, NULL, &state, NULL) < 0 || !state.confluent.path ||
-		hardware_folder_has_certificate(&state.confluent))
+		!server_is_confluent(call->socket) || hardware_state_read(call, &state, NULL) < 0 ||
+		!state.confluent.path || hardware_folder_has_certificate(&state.confluent))
 		return run_plain(call);
 	if (hardware_folder_certificate(&state.confluent, &err) < 0)
 		return command_failed(call, err.text);

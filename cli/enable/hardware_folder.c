@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -27,7 +26,6 @@
 #define GLOBALS	     "globals"	  /* in cfg/: the master key and the UUID */
 #define MEMBERS	     "collective" /* in cfg/ */
 #define NEXT_PART    HARDWARE_NEXT ".part"
-#define NEXT_RECENT  600 /* seconds */
 #define RUN_FOLDER   RUNDIR "/confluent"
 #define REAL_FOLDER  RUN_FOLDER "/real" /* see folder_enter() */
 #define GLOBALS_MAX  ((size_t)64 << 20)
@@ -285,14 +283,6 @@ bool hardware_folder_has_next(const struct hardware_folder *f)
 	return folder_exists(f, HARDWARE_NEXT);
 }
 
-bool hardware_folder_next_is_recent(const struct hardware_folder *f)
-{
-	CLEANUP(freep) char *next = file_join(f->path, HARDWARE_NEXT);
-	struct stat st;
-
-	return lstat(next, &st) == 0 && llabs(time(NULL) - st.st_ctime) < NEXT_RECENT;
-}
-
 /* It is renamed first, so that a part of it never passes for the whole. */
 static int folder_forget_next(
 	const struct hardware_folder *f, const char *name UNUSED, struct err *err)
@@ -352,6 +342,11 @@ static int folder_link(const char *from, const char *to, struct err *err)
 	return 0;
 }
 
+struct folder_view {
+	const struct hardware_folder *f;
+	const char *database; /* below REAL_FOLDER */
+};
+
 /*
  * The paths of confluentdbutil are built in, so it gets a view in which cfg/ is the next database, and all else links to
  * confluent's files. The view belongs to root, because the program otherwise tries to change the owner of every file. It
@@ -359,7 +354,8 @@ static int folder_link(const char *from, const char *to, struct err *err)
  */
 static int folder_enter(const void *arg, struct err *err)
 {
-	const struct hardware_folder *f = arg;
+	const struct folder_view *view = arg;
+	const struct hardware_folder *f = view->f;
 	int rc = file_make_folder(RUN_FOLDER, 0755, err);
 
 	if (rc < 0)
@@ -369,7 +365,7 @@ static int folder_enter(const void *arg, struct err *err)
 		mount(f->path, REAL_FOLDER, NULL, MS_BIND | MS_REC, NULL) < 0 ||
 		mount("tmpfs", CONFLUENT_FOLDER, "tmpfs", 0, "mode=755") < 0)
 		return err_errno(err, -errno, "cannot mount a view of %s", f->path);
-	rc = folder_link(REAL_FOLDER "/" NEXT_PART, CONFLUENT_FOLDER "/cfg", err);
+	rc = folder_link(view->database, CONFLUENT_FOLDER "/cfg", err);
 	if (rc == 0)
 		rc = folder_each(REAL_FOLDER, "", CONFLUENT_FOLDER, folder_link, err);
 	return MIN(rc, 0);
@@ -394,13 +390,14 @@ int hardware_folder_build(const struct hardware_folder *f, const char *tool, con
 {
 	const char *const words[] = {tool, "restore", dump, NULL};
 	CLEANUP(freep) char *part = file_join(f->path, NEXT_PART);
+	const struct folder_view view = {f, REAL_FOLDER "/" NEXT_PART};
 	struct err warning;
 	int rc = folder_give_dump(f, dump, err);
 
 	if (rc == 0)
 		rc = folder_as_user(f, folder_begin_next, name, err);
 	if (rc == 0)
-		rc = server_do_apart(&f->user, folder_enter, f, words, err);
+		rc = server_do_apart(&f->user, folder_enter, &view, words, err);
 	if (rc == 0 && hardware_complete_accounts(&f->user, part, dump, &warning) < 0)
 		json_add_str(notes, warning.text);
 	if (rc == 0)
@@ -488,6 +485,27 @@ int hardware_folder_remove_dump(const char *path, struct err *err)
 						  : 0;
 }
 
+/* view NULL: it is a dump of cfg/. */
+static int folder_dump(const struct hardware_folder *f, const struct folder_view *view,
+	const char *tool, const char *to, struct err *err)
+{
+	const char *const words[] = {tool, "-u", "dump", to, NULL};
+	int rc = hardware_folder_remove_dump(to, err);
+
+	if (rc == 0 && (mkdir(to, 0700) < 0 || chown(to, f->user.uid, f->user.gid) < 0))
+		rc = err_errno(err, -errno, "cannot create the folder %s", to);
+	return rc == 0 ? server_do_apart(&f->user, view ? folder_enter : NULL, view, words, err)
+		       : rc;
+}
+
+int hardware_folder_dump_next(
+	const struct hardware_folder *f, const char *tool, const char *to, struct err *err)
+{
+	const struct folder_view view = {f, REAL_FOLDER "/" HARDWARE_NEXT};
+
+	return folder_dump(f, &view, tool, to, err);
+}
+
 int hardware_folder_dump(
 	const struct hardware_folder *f, const char *tool, const char *to, struct err *err)
 {
@@ -495,14 +513,7 @@ int hardware_folder_dump(
 	int rc =
 		hardware_folder_has(f, GLOBALS) ? 0 : folder_as_user(f, folder_make_cfg, NULL, err);
 
-	if (rc == 0)
-		rc = hardware_folder_remove_dump(to, err);
-	if (rc == 0 && (mkdir(to, 0700) < 0 || chown(to, f->user.uid, f->user.gid) < 0))
-		rc = err_errno(err, -errno, "cannot create the folder %s", to);
-	if (rc == 0)
-		rc = server_do_as(
-			&f->user, (const char *const[]){tool, "-u", "dump", to, NULL}, err);
-	return rc;
+	return rc == 0 ? folder_dump(f, NULL, tool, to, err) : rc;
 }
 
 /* The certificate is removed first and put in place last, so it never belongs to another key. The site may have

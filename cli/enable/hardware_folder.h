@@ -60,8 +60,9 @@ int hardware_folder_restore(const struct hardware_folder *f, struct err *err) MU
 int hardware_folder_build(const struct hardware_folder *f, const char *tool, const char *dump,
 	const char *name, json *notes, struct err *err) MUST_CHECK;
 bool hardware_folder_has_next(const struct hardware_folder *f);
-/* True: it was made in the last ten minutes. */
-bool hardware_folder_next_is_recent(const struct hardware_folder *f);
+/* As hardware_folder_dump(), for HARDWARE_NEXT. */
+int hardware_folder_dump_next(const struct hardware_folder *f, const char *tool, const char *to,
+	struct err *err) MUST_CHECK;
 int hardware_folder_forget_next(const struct hardware_folder *f, struct err *err) MUST_CHECK;
 /* Puts HARDWARE_NEXT in place, and undoes the changes of service.cfg. The database from before `enable` is kept as
  * CONFLUENT_ARCHIVE.N, because the name without a number says that cfg/ is only a cache. */

@@ -23,8 +23,7 @@ static bool import_is_writable(struct call *call, struct err *err)
 	       answer_is_set(answer, "writable");
 }
 
-/* An agent that has just started needs some seconds until it may write. */
-static int import_wait_until_writable(struct call *call)
+int hardware_wait_until_writable(struct call *call)
 {
 	static const struct timespec second = {.tv_sec = 1};
 	struct err err = {""};
@@ -99,6 +98,30 @@ static bool import_was_done_elsewhere(struct call *call, const struct restore_fi
 	return uuid && text_eq(uuid, json_text(json_at(files->globals, DUMP_UUID)));
 }
 
+/* What the collective lacks of a database that another server has imported was removed or corrected since. */
+static int import_skip(const struct hardware_import *import, struct restore_upload *upload)
+{
+	CLEANUP(json_freep) json *left = NULL;
+
+	upload->dry_run = upload->may_refuse = true;
+	if (import->noted)
+		return CLI_OK;
+	if (restore_upload(upload, &left) != CLI_OK)
+		return CLI_FAILED;
+	if (json_at(left, "problems"))
+		output_line(import->call->err, "this confluent's database is not imported: the "
+					       "collective already has a corrected copy of it");
+	else if (import_count_all(left) > 0)
+		output_line(import->call->err,
+			"another server has imported this database, so what the collective lacks "
+			"of it "
+			"counts as removed since: %lld of its nodes, groups and users. They stay "
+			"in "
+			"confluent's former database",
+			(long long)import_count_all(left));
+	return CLI_OK;
+}
+
 static void import_warn(const struct hardware_import *import, size_t unmanaged)
 {
 	const char *uuid = json_text(json_at(import->answer, "other_uuid"));
@@ -146,22 +169,15 @@ int hardware_import(struct hardware_import *import)
 	upload.manager = standalone ? import->member : NULL;
 	status = import->noted ? CLI_OK : restore_check_files(import->call, &files);
 	if (status == CLI_OK && !import->offline)
-		status = import_wait_until_writable(import->call);
+		status = hardware_wait_until_writable(import->call);
 	if (status != CLI_OK)
 		return status;
-	upload.may_refuse = !standalone && import->dumped_by && !import->offline &&
-			    import_was_done_elsewhere(import->call, &files);
+	if (!standalone && import->dumped_by && !import->offline &&
+		import_was_done_elsewhere(import->call, &files))
+		return import_skip(import, &upload);
 	status = restore_upload(&upload, &import->answer);
 	if (status != CLI_OK)
 		return status;
-	if (json_at(import->answer, "problems")) {
-		json_free(TAKE(import->answer));
-		if (!import->noted)
-			output_line(import->call->err,
-				"this confluent's database is not imported: the "
-				"collective already has a corrected copy of it");
-		return CLI_OK;
-	}
 	import_warn(import, upload.unmanaged);
 	return import->dry_run ? CLI_OK : import_verify(import, &upload);
 }

@@ -28,6 +28,8 @@ struct hardware_import {
 	json *answer;	      /* what the agent has said; set by hardware_import() */
 };
 
+/* An agent that has just started needs some seconds until it may write. CLI_FAILED: the error was printed. */
+int hardware_wait_until_writable(struct call *call);
 /* Waits until this member may write, unless it is offline. CLI_FAILED: the error was printed; the same import may be repeated. */
 int hardware_import(struct hardware_import *import);
 /* True: a node, group, user or user group was missing in the collective. */

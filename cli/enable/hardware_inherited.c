@@ -3,13 +3,14 @@
 
 #include <errno.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "cli/backup/restore_groups.h"
 
 /* The database consists of Python's pickles. Loading one can run code, so this runs as confluent's user. */
 static const char program[] =
 	"import base64, dbm, json, os, pickle, sys\n"
-	"database, path = sys.argv[1] + '/cfg/nodes', sys.argv[2] + '/main.json'\n"
+	"database, path = sys.argv[1] + '/nodes', sys.argv[2] + '/main.json'\n"
 	"if not dbm.whichdb(database):\n"
 	"    sys.exit()\n"
 	"with open(path) as f:\n"
@@ -34,15 +35,17 @@ static const char program[] =
 	"    json.dump(dump, f, sort_keys=True)\n"
 	"os.rename(path + '.part', path)\n";
 
-int hardware_add_inherited(const struct hardware_folder *f, const char *dump, struct err *err)
+int hardware_add_inherited(
+	const struct hardware_folder *f, const char *database, const char *dump, struct err *err)
 {
 	CLEANUP(freep) char *python = server_find("python3", "/usr/bin");
-	const char *const words[] = {python, "-Ic", program, f->path, dump, NULL};
+	CLEANUP(freep) char *path = file_join(f->path, database);
+	const char *const words[] = {python, "-Ic", program, path, dump, NULL};
 
 	if (!python)
 		return err_set(err, -ENOENT, "python3 is not installed");
 	/* The usual error would quote the whole program. */
 	if (server_do_as(&f->user, words, NULL) < 0)
-		return err_set(err, -EIO, "%s cannot read %s/cfg/nodes", python, f->path);
+		return err_set(err, -EIO, "%s cannot read %s/nodes", python, path);
 	return 0;
 }

@@ -18,6 +18,68 @@ static bool plan_has_followed(const struct hardware_facts *f)
 	return f->key || f->archived || f->edited || f->bridge;
 }
 
+bool hardware_plan_is_unfinished(const struct hardware_facts *f)
+{
+	return f->phase == PHASE_IMPORTING || f->phase == PHASE_RETURNING;
+}
+
+enum switchover_phase hardware_plan_former_phase(
+	const struct hardware_facts *f, const struct hardware_markers *markers)
+{
+	const bool imported = markers->imported || f->key || f->archived;
+
+	if (!imported && (markers->enabling || markers->importing))
+		return PHASE_IMPORTING;
+	if (markers->enabling && !f->loaded)
+		return f->key ? PHASE_CONNECTING : PHASE_RETURNING;
+	if (f->withdrawn && f->dropin != DROPIN_NONE)
+		return PHASE_LEAVING;
+	if (imported)
+		return f->withdrawn ? PHASE_DISABLED : PHASE_ENABLED;
+	if (plan_is_first(f))
+		return PHASE_OWN;
+	if (f->saved || (f->moved && !f->member))
+		return PHASE_IMPORTING;
+	return f->database ? PHASE_WITHOUT_USERS : PHASE_ENABLED;
+}
+
+enum switchover_phase hardware_plan_first_phase(const struct hardware_facts *f)
+{
+	switch (f->phase) {
+	case PHASE_OWN:
+		return PHASE_IMPORTING;
+	case PHASE_LEAVING:
+	case PHASE_DISABLED:
+	case PHASE_RETURNING:
+		return f->member || !f->moved ? PHASE_RETURNING : PHASE_IMPORTING;
+	default:
+		return f->phase;
+	}
+}
+
+enum switchover_phase hardware_plan_last_phase(const struct hardware_facts *f)
+{
+	switch (f->phase) {
+	case PHASE_OWN:
+	case PHASE_IMPORTING:
+		return PHASE_OWN;
+	case PHASE_LEAVING:
+	case PHASE_DISABLED:
+	case PHASE_RETURNING:
+		return PHASE_DISABLED;
+	default:
+		return f->ran || f->at_home ? PHASE_DISABLED : PHASE_OWN;
+	}
+}
+
+/* True: confluent has a database that `enable` takes in this phase. Beside an archive, cfg/ has only what the collective has
+ * given to confluent. */
+static bool plan_takes(const struct hardware_facts *f, enum switchover_phase phase)
+{
+	return hardware_plan_first_phase(f) == phase && !f->archived &&
+	       (f->database || f->at_home || f->saved);
+}
+
 static int plan_check_server(const struct hardware_facts *f, struct err *err)
 {
 	if (!f->root)
@@ -54,8 +116,17 @@ static int plan_check_confluent(const struct hardware_facts *f, struct err *err)
 			"confluent would get a private /run/confluent, but its service.cfg has a "
 			"path there. %s. Then restart confluent, and repeat this command",
 			f->hidden);
-	if (f->no_tool && plan_is_first(f) && f->database && !f->at_home && !f->dump && !f->saved &&
-		!f->imported)
+	if (f->phase == PHASE_LEAVING && (f->next || f->archived))
+		return err_set(err, -EBUSY,
+			"'collective hardware disable' has not finished: repeat it first");
+	if (f->no_tool && plan_takes(f, PHASE_RETURNING) && f->side != SIDE_COLLECTIVE)
+		return err_set(err, -ENOENT,
+			"what confluent has changed since 'hardware disable' can't be read, "
+			"because "
+			"there is no confluentdbutil in /opt/confluent/bin or in PATH: reinstall "
+			"confluent");
+	if (f->no_tool && plan_takes(f, PHASE_IMPORTING) && plan_is_first(f) && !f->at_home &&
+		!f->dump && !f->saved)
 		return err_set(err, -ESRCH,
 			"confluent has a database here but does not answer, so its nodes can't be "
 			"read: systemctl start confluent, or specify the folder of a dump "
@@ -88,21 +159,28 @@ const char *hardware_plan_why_fed(const struct hardware_facts *f)
 	return NULL;
 }
 
-/* Beside an archive, cfg/ has only what the collective has given to confluent. */
-static bool plan_reads(const struct hardware_facts *f)
-{
-	return plan_is_first(f) && !f->archived && !f->dump && !f->imported &&
-	       (f->at_home || (f->database && !f->no_tool));
-}
-
 bool hardware_plan_imports_nodes(const struct hardware_facts *f)
 {
-	return !f->dump && (plan_reads(f) || f->pending || f->saved);
+	return !f->dump && plan_takes(f, PHASE_IMPORTING) &&
+	       (!f->no_tool || f->at_home || f->saved);
 }
 
 bool hardware_plan_imports_users(const struct hardware_facts *f)
 {
-	return !hardware_plan_why_fed(f) && !f->key && !f->archived && !f->imported && f->database;
+	return !hardware_plan_why_fed(f) && f->database &&
+	       (plan_takes(f, PHASE_IMPORTING) || plan_takes(f, PHASE_WITHOUT_USERS));
+}
+
+static bool plan_compares(const struct hardware_facts *f)
+{
+	return plan_takes(f, PHASE_RETURNING) && !f->no_tool;
+}
+
+static bool plan_reads(const struct hardware_facts *f)
+{
+	if (!plan_is_first(f) || (f->no_tool && !f->at_home))
+		return false;
+	return hardware_plan_imports_nodes(f) || plan_compares(f);
 }
 
 unsigned hardware_plan_rest(const struct hardware_facts *f)
@@ -111,6 +189,8 @@ unsigned hardware_plan_rest(const struct hardware_facts *f)
 
 	if (f->dump || hardware_plan_imports_nodes(f) || hardware_plan_imports_users(f))
 		steps = f->waits && !f->member ? STEP_LATER : STEP_IMPORT;
+	if (plan_compares(f))
+		steps |= STEP_RETURN;
 	if (steps == STEP_LATER || hardware_plan_why_fed(f))
 		return steps;
 	if (!f->key)
@@ -127,7 +207,7 @@ unsigned hardware_plan_rest(const struct hardware_facts *f)
 int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, struct err *err)
 {
 	bool fed = hardware_plan_why_fed(f) != NULL;
-	bool imported = !fed && f->key && !f->pending && !plan_is_first(f);
+	bool imported = !fed && f->key && !hardware_plan_is_unfinished(f) && !plan_is_first(f);
 	unsigned steps = f->guard ? 0 : STEP_GUARD;
 	int rc = plan_check_server(f, err);
 
@@ -137,9 +217,6 @@ int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, st
 		return rc;
 	if (plan_reads(f))
 		steps |= STEP_READ;
-	if (f->imported && f->database && !f->archived && !f->dump &&
-		(plan_is_first(f) || (!fed && !f->key)))
-		steps |= STEP_NO_IMPORT;
 	if (!f->moved || f->withdrawn)
 		steps |= STEP_STOP_AGENT | STEP_FILES;
 	if (fed && plan_has_followed(f))
@@ -154,36 +231,22 @@ int hardware_plan_enable(const struct hardware_facts *f, unsigned *ret_steps, st
 	return 0;
 }
 
-bool hardware_plan_begins(const struct hardware_facts *f)
-{
-	return plan_is_first(f) && !f->archived;
-}
-
 bool hardware_plan_returns(const struct hardware_facts *f)
 {
 	return (f->ran || f->at_home) && f->unit != UNIT_MISSING && f->unit != UNIT_MASKED;
 }
 
-/* True: confluent's own database is still its latest. Releases before 0.9.0 did not note an unfinished `enable`. */
-static bool plan_enable_is_unfinished(const struct hardware_facts *f)
-{
-	if (f->pending || f->saved)
-		return true;
-	return !f->loaded && (f->enabling || (f->moved && !f->member));
-}
-
 /* Adds the steps that give confluent the present database, if it is to get that. */
 static int plan_present(const struct hardware_facts *f, unsigned *steps, struct err *err)
 {
-	if (!(f->ran || f->at_home) || f->unit == UNIT_MISSING || plan_enable_is_unfinished(f))
+	if (hardware_plan_is_unfinished(f) || f->phase == PHASE_OWN || f->phase == PHASE_DISABLED)
 		return 0;
-	/* An interrupted command has stopped the agent. A running one has newer data, and so may one that had the time to run again. */
-	if (f->next &&
-		(f->withdrawn || (!f->agent && f->unit == UNIT_STOPPED && f->next_is_recent))) {
-		*steps |= STEP_SWITCH;
+	/* The database of an interrupted command is used only if the member has not gone on since. */
+	if (f->phase == PHASE_LEAVING && f->withdrawn && !f->serves) {
+		*steps |= f->next ? STEP_SWITCH : 0;
 		return 0;
 	}
-	if (f->withdrawn)
+	if (!(f->ran || f->at_home) || f->unit == UNIT_MISSING)
 		return 0;
 	if (f->unit == UNIT_MASKED)
 		return err_set(
@@ -209,7 +272,8 @@ int hardware_plan_disable(const struct hardware_facts *f, unsigned *ret_steps, s
 	int rc = plan_check_server(f, err);
 
 	*ret_steps = 0;
-	if (rc < 0 || (f->dropin == DROPIN_NONE && !plan_has_followed(f)))
+	if (rc < 0 || (f->dropin == DROPIN_NONE && !plan_has_followed(f) &&
+			      f->phase != PHASE_LEAVING && !hardware_plan_is_unfinished(f)))
 		return rc;
 	rc = plan_present(f, &steps, err);
 	if (rc < 0)
@@ -221,7 +285,7 @@ int hardware_plan_disable(const struct hardware_facts *f, unsigned *ret_steps, s
 	if (f->unit == UNIT_RUNNING && (!f->at_home || steps & (STEP_UNFOLLOW | STEP_SWITCH)))
 		steps |= STEP_STOP;
 	/* confluent on its own needs the member's port, and opens the consoles of its nodes */
-	if (!f->moved || (returns && !f->withdrawn))
+	if (!f->moved || (returns && (!f->withdrawn || f->serves)))
 		steps |= STEP_STOP_AGENT | STEP_FILES;
 	if (returns && (!f->at_home || steps & STEP_STOP))
 		steps |= STEP_START;

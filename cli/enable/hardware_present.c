@@ -49,7 +49,7 @@ static int present_export(
 	dump->own_globals = own.globals;
 	if (!state->facts.key)
 		dump->own_key = json_text(json_at(own.keys, "cryptkey"));
-	if (!state->facts.key && !state->facts.imported)
+	if (state->facts.phase == PHASE_WITHOUT_USERS)
 		dump->own_accounts = own.main;
 	return dump_for_standalone(state->call, HARDWARE_DUMP, dump, err);
 }

@@ -391,19 +391,15 @@ int server_retire_dropin(const struct server_paths *paths, struct err *err)
 	CLEANUP(freep) char *path = file_join(paths->folder, DROPIN);
 	CLEANUP(freep) char *left = file_join(paths->folder, DROPIN_LEFT);
 
-	if (rename(path, left) < 0 && errno != ENOENT)
-		return err_errno(err, -errno, "cannot rename %s", path);
-	return 0;
+	return file_rename(path, left, err);
 }
 
 int server_remove_dropin(const struct server_paths *paths, struct err *err)
 {
 	CLEANUP(freep) char *left = file_join(paths->folder, DROPIN_LEFT);
-	static const char *const notes[] = {SERVER_IMPORTING, SERVER_ENABLING, SERVER_ROLES};
-	int rc = 0;
+	CLEANUP(freep) char *roles = file_join(paths->folder, SERVER_ROLES);
+	int rc = file_remove(roles, err);
 
-	for (size_t i = 0; i < ARRAY_SIZE(notes) && rc == 0; i++)
-		rc = server_set_note(paths, notes[i], false, err);
 	if (rc == 0)
 		rc = file_remove(left, err);
 	/* others may have drop-ins there */
@@ -411,21 +407,6 @@ int server_remove_dropin(const struct server_paths *paths, struct err *err)
 		errno != ENOENT)
 		rc = err_errno(err, -errno, "cannot remove %s", paths->folder);
 	return rc;
-}
-
-bool server_has_note(const struct server_paths *paths, const char *note)
-{
-	CLEANUP(freep) char *path = file_join(paths->folder, note);
-
-	return file_exists(path);
-}
-
-int server_set_note(const struct server_paths *paths, const char *note, bool set, struct err *err)
-{
-	CLEANUP(freep) char *path = file_join(paths->folder, note);
-	int rc = set ? file_make_folder(paths->folder, 0755, err) : file_remove(path, err);
-
-	return rc == 0 && set ? file_replace(path, "", 0, 0644, err) : rc;
 }
 
 /* ---- sockets ---- */

@@ -18,10 +18,8 @@
 #define SERVER_GUARD	 "collectived-guard.service"
 #define SERVER_BRIDGE	 "collectived-bridge.service"
 
-/* Files beside the drop-in, which are removed with it. Systemd reads no such names. */
-#define SERVER_IMPORTING "collective.conf.importing" /* confluent's nodes are yet to be imported */
-#define SERVER_ENABLING	 "collective.conf.enabling"  /* the first `enable` has not finished */
-#define SERVER_ROLES	 "collective.conf.roles"     /* cli/enable/hardware_present.h */
+/* Beside the drop-in, and removed with it: cli/enable/hardware_present.h. Systemd reads no such name. */
+#define SERVER_ROLES "collective.conf.roles"
 
 /* Where the drop-in is put, and the files that it is a copy of. */
 struct server_paths {
@@ -73,10 +71,6 @@ int server_check_dropin(
 /* Removes it in two steps, with a start of confluent between them: an interrupted `disable` still knows `ran`. */
 int server_retire_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
 int server_remove_dropin(const struct server_paths *paths, struct err *err) MUST_CHECK;
-/* note: SERVER_IMPORTING or SERVER_ENABLING. */
-bool server_has_note(const struct server_paths *paths, const char *note);
-int server_set_note(
-	const struct server_paths *paths, const char *note, bool set, struct err *err) MUST_CHECK;
 
 /* What answers at a socket in confluent's protocol. */
 enum server_answer { SERVER_NOBODY, SERVER_IS_CONFLUENT, SERVER_IS_OTHER };

@@ -20,15 +20,14 @@
 /* In the agent's folder: bridge/enabled.h and identity/install.h of the agent. */
 #define HARDWARE_MASTER_KEY "confluent-master.key"
 #define HARDWARE_STANDALONE "confluent-standalone"
-/* There, too. Each says that confluent's database was imported. */
 #define HARDWARE_FORMER_KEY HARDWARE_MASTER_KEY ".disabled"
-#define HARDWARE_IMPORTED   "confluent-imported"
 
 struct hardware_state {
 	struct call *call;
 	struct hardware_facts facts;
 	struct hardware_folder confluent;
 	char *folder;	  /* the agent's, once its files have moved */
+	char *command;	  /* the line that repeats this command */
 	char *tool;	  /* confluentdbutil; NULL: there is none */
 	char *socket;	  /* where the agent expects the program that drives the hardware */
 	char *version;	  /* of that program; NULL: it does not answer, or does not tell */
@@ -37,10 +36,11 @@ struct hardware_state {
 	bool has_managed; /* the agent has said it */
 };
 
-/* dump: the folder that the command names, or NULL. After an error the facts of the sockets are
- * still set. Call hardware_state_done() in any case. */
-int hardware_state_read(struct call *call, const char *dump, struct hardware_state *ret,
-	struct err *err) MUST_CHECK;
+/* After an error the facts of the sockets are still set. Call hardware_state_done() in any case. */
+int hardware_state_read(struct call *call, struct hardware_state *ret, struct err *err) MUST_CHECK;
+/* Stores the phase, after what it depends on. The table must have the transition, unless the phase stays. */
+int hardware_state_move(
+	struct hardware_state *state, enum switchover_phase phase, struct err *err) MUST_CHECK;
 void hardware_state_done(struct hardware_state *state);
 /* Asks only the agent, and sets `member`, `managed` and the facts that it tells. */
 void hardware_state_ask_agent(struct hardware_state *state);

@@ -13,6 +13,7 @@
 #include "cli/enable/hardware_inherited.h"
 #include "cli/enable/hardware_present.h"
 #include "cli/enable/hardware_read.h"
+#include "cli/enable/hardware_return.h"
 #include "cli/enable/hardware_server.h"
 #include "cli/frame/commands.h"
 #include "cli/frame/output.h"
@@ -53,7 +54,7 @@ static int step_read(struct hardware_state *state, struct err *err)
 {
 	struct hardware_read read;
 
-	return state->tool ? server_set_note(&server_paths, SERVER_IMPORTING, true, err)
+	return state->tool ? 0
 			   : hardware_read(state->call->socket, HARDWARE_SAVED, NULL, &read, err);
 }
 
@@ -154,7 +155,7 @@ int hardware_make_dump(const struct hardware_state *state, struct err *err)
 
 	if (rc < 0)
 		return err_wrap(err, rc, "cannot read confluent's database");
-	if (hardware_add_inherited(&state->confluent, HARDWARE_DUMP, &why) < 0)
+	if (hardware_add_inherited(&state->confluent, "cfg", HARDWARE_DUMP, &why) < 0)
 		output_line(state->call->err,
 			"warning: %s, so inherited values may change: compare 'nodeattrib "
 			"everything' before and after",
@@ -273,12 +274,12 @@ const struct hardware_action hardware_enable_actions[] = {
 		step_start_behind},
 	{STEP_START_AGENT, "start-agent", "start the agent, which answers commands from then on",
 		step_start_agent},
+	{STEP_RETURN, "return",
+		"bring what confluent has changed since 'disable' into the collective, unless that "
+		"has changed, too",
+		NULL},
 	{STEP_IMPORT, "import",
 		"import confluent's database; the collective keeps what it already has", NULL},
-	{STEP_NO_IMPORT, "no-import",
-		"not import confluent's database again, because deleted nodes would return (to "
-		"import it, specify the folder of a dump: confluentdbutil -u dump DIR)",
-		NULL},
 	{STEP_LATER, "later", "nothing is imported yet, because this server is not in a collective",
 		NULL},
 	{STEP_KEY, "master-key", "take over confluent's master key, which decrypts its SSH keys",
@@ -357,12 +358,39 @@ int hardware_check_steps(unsigned steps, const struct hardware_state *state)
 
 /* ---- disable ---- */
 
-/* Confluent has been stopped, so no node reports an installation to it after the export. A failure takes that back. */
+/* Without a record the next `enable` has to ask, which is no reason to keep confluent from leaving. */
+static int steps_make_present(struct hardware_state *state, struct err *err)
+{
+	struct err why = {""};
+	int recorded, rc = hardware_record_forget(err);
+
+	if (rc < 0)
+		return rc;
+	recorded = hardware_record_collective(state, &why);
+	rc = hardware_present_make(state, err);
+	if (rc == 0 && (recorded < 0 || hardware_record_confluent(state, &why) < 0))
+		output_line(state->call->err,
+			"warning: the next 'hardware enable' can't tell which side has changed: %s",
+			why.text);
+	return rc;
+}
+
+/* Confluent has been stopped, so no node reports an installation to it after the export. A failure takes that back.
+ *
+ * The membership is suspended at once, so that an agent that is restarted after an interruption does not go on. */
 static int step_export(struct hardware_state *state, struct err *err)
 {
 	struct err why = {""};
-	int rc = hardware_present_make(state, err);
+	int rc = state->facts.withdrawn ? steps_set_files(state, false, err) : 0;
 
+	if (rc == 0 && state->facts.phase == PHASE_LEAVING)
+		rc = hardware_state_move(state, PHASE_ENABLED, err);
+	if (rc == 0)
+		rc = steps_make_present(state, err);
+	if (rc == 0)
+		rc = hardware_state_move(state, PHASE_LEAVING, err);
+	if (rc == 0 && state->facts.moved)
+		rc = steps_set_files(state, true, err);
 	if (rc == 0)
 		return 0;
 	if (state->facts.unit == UNIT_RUNNING &&

@@ -23,4 +23,5 @@ agent_libagent_a_SOURCES += \
 	%D%/server_verdict.c %D%/server_verdict.h \
 	%D%/sm.c %D%/sm.h \
 	%D%/stopping.c %D%/stopping.h \
+	%D%/switchover.c %D%/switchover.h \
 	%D%/voters.c %D%/voters.h

@@ -356,7 +356,8 @@ void backup_decide_state(const struct backup *backup, const struct db *db,
 	if (!node && object != backup_objects(backup, false)->at)
 		object->state_expressions = object[-1].state_expressions;
 	/* An import has a confluent's present state. A group with a noderange has no attributes. */
-	if (backup_mode(backup) == BACKUP_ADD || object->existing || object->dynamic)
+	if (backup_mode(backup) == BACKUP_ADD || backup_is_present(backup) || object->existing ||
+		object->dynamic)
 		return;
 	backup_set_state_apart(object);
 	if (node && object->index && object->fresh < 0 && !object->partial)

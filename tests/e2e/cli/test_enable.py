@@ -69,14 +69,15 @@ def test_confluent_and_the_agent_share_a_server(server):
     assert server.run("systemctl", "is-active", "collectived") == "active\n"
     assert "nothing to do" in server.run("collective", "hardware", "disable", "--yes")
 
-    # and back: the membership returns, and what differs is reported
+    # and back: the membership returns, with what confluent has changed
     server.protocol(HOME, "update", "/nodes/n2/attributes/current", {"location.u": "9"})
     server.protocol(HOME, "create", "/nodes", {"name": "n3"})
-    answer = json.loads(server.run("collective", "hardware", "enable", "--yes", "--json"))
-    assert answer["imported"] == {"nodes": 1, "groups": 0} and answer["changed"] is True
-    assert answer["differences"] == ["node n2: location.u"]
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 1 and "there is no confluentdbutil" in said
+    server.write(TOOL, DBUTIL, "0755")
+    server.run("collective", "hardware", "enable", "--yes", "--feed")
     assert server.run("nodelist") == "n1\nn2\nn3\n"
-    assert server.run("nodeattrib", "n2", "location.u") == "n2: location.u: 2\n"
+    assert server.run("nodeattrib", "n2", "location.u") == "n2: location.u: 9\n"
     wait_until(lambda: server.nodes(BEHIND) == ["n1/", "n2/", "n3/"], "confluent to have this member's nodes")
     assert server.run("systemctl", "show", "-P", "NRestarts", "confluent") == "0\n", "the guard left it alone"
 

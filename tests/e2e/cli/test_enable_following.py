@@ -83,15 +83,21 @@ def test_confluent_follows_and_returns(server):
     hardware(server, "disable", "--yes")
     expect_standalone(server, ["n1/"])
     server.protocol(HOME, "create", "/nodes", {"name": "n2"})
-    assert "not import confluent's database again" in server.run("collective", "hardware", "enable", "--yes")
-    assert server.run("nodelist") == "n1\n" and server.protocol(HOME, "retrieve", "/users/") == []
+    hardware(server, "enable", "--yes")
+    assert server.run("nodelist") == "n1\nn2\n" and server.protocol(HOME, "retrieve", "/users/") == []
 
+    server.run("noderemove", "n2")
     hardware(server, "disable", "--yes")
     server.protocol(HOME, "create", "/nodes", {"name": "n2"})
     server.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID[:-1]}2")
     server.run("chown", "confluent", "/etc/confluent/cfg/globals")
     server.shell("install -d -o confluent /srv/dump;"
                  "runuser -u confluent -- /opt/confluent/bin/confluentdbutil -u dump /srv/dump")
+    # With another UUID it may be another confluent, so its database is not taken for the present one.
+    rc, _, said = server.ask("collective", "hardware", "enable", "--yes")
+    assert rc == 1 and "there is no record" in said and server.nodes(HOME) == ["n1/", "n2/"], said
+    hardware(server, "enable", "--yes", "/etc/collective")
+    assert server.run("nodelist") == "n1\n"
     rc, _, said = server.ask("collective", "hardware", "enable", "--yes", "/srv/dump")
     assert rc == 0 and f"the collective, which keeps {UUID}" in said
     expect_following(server)
@@ -104,9 +110,9 @@ def test_a_fed_confluent_is_converted_and_fed_again(server):
     server.run("noderemove", "n2")
     server.protocol(HOME, "delete", "/users/alice")
     steps = hardware(server, "enable", "--dry-run")["steps"]
-    assert "no-import" in steps and "import" not in steps
+    assert "follow" in steps and "import" not in steps
     # as after release 0.2.0, which imported no users
-    server.run("rm", "/etc/collective/confluent-imported")
+    server.run("rm", "/etc/collective/confluent-phase")
     assert hardware(server, "enable", "--yes")["imported"] == {"nodes": 0, "groups": 0, "users": 1, "usergroups": 0}
     expect_following(server, ["n1/"])
 
@@ -158,15 +164,25 @@ def test_disable_hands_over_the_present_or_changes_nothing(server, mode):
     assert server.run("find", "/etc/confluent", "!", "-user", "confluent") == "/etc/confluent/collective.conf\n"
 
 
-def test_a_failed_enable_returns_to_the_archive(server):
+def test_a_failed_enable_is_taken_back(server):
+    def fail_at(call):
+        server.write("/opt/fails/systemctl",
+                     f'#!/bin/sh\n[ "$*" != "{call}" ] && exec /usr/bin/systemctl "$@"\n', "0755")
+        rc, _, said = server.ask("env", "PATH=/opt/fails:/usr/bin:/usr/sbin",
+                                 "collective", "hardware", "enable", "--yes")
+        assert rc == 1 and "collective hardware disable" in said, said
+
     before = database(server)
-    server.write("/opt/fails/systemctl", '#!/bin/sh\n'
-                 '[ "$1 $3" != "enable collectived-bridge.service" ] && exec /usr/bin/systemctl "$@"\n', "0755")
-    rc, _, said = server.ask("env", "PATH=/opt/fails:/usr/bin:/usr/sbin", "collective", "hardware", "enable", "--yes")
-    assert rc == 1 and "return to the former state" in said and server.has("/etc/confluent/cfg.before-collective"), said
+    fail_at("restart collectived.service")
     assert "with its former database" in hardware(server, "disable", "--yes")["status"]
     expect_standalone(server)
     assert database(server) == before
+
+    # After the import, the collective has the present database.
+    fail_at("enable --now collectived-bridge.service")
+    server.run("noderemove", "n2")
+    assert "with the present database" in hardware(server, "disable", "--yes")["status"]
+    expect_standalone(server, ["n1/"])
 
 
 def test_the_dry_run_says_that_confluent_is_too_old_to_follow(server):

@@ -34,12 +34,16 @@
 #define ENABLED                                                                                    \
 	SERVER, .unit = UNIT_RUNNING, .ran = true, .behind = true, .agent = true, .guard = true,   \
 		.database = true
-#define FED ENABLED, .dropin = DROPIN_FED
+#define FED	 ENABLED, .dropin = DROPIN_FED
+#define IN(name) .phase = PHASE_##name
 #define FOLLOWER                                                                                   \
 	ENABLED, .member = true, .key = true, .archived = true, .edited = true, .bridge = true,    \
 		 .leads = true
-#define FOLLOWING FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, .loaded = true
+#define LOADED	  FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, .loaded = true
+#define FOLLOWING LOADED, IN(ENABLED)
 #define RETURNS	  (LEAVES | STEP_STOP | RESTARTS | STEP_FILES | STEP_START)
+#define RESUMES	  (STEP_READ | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | FOLLOWS)
+#define DISABLED  OWN, IN(DISABLED), .withdrawn = true
 #define PRESENT	  (RETURNS | STEP_EXPORT | STEP_SWITCH)
 
 /* What is found, and what follows: steps, or an error with this text. */
@@ -73,22 +77,22 @@ static const struct {
 	{"the same with a dump", {OWN, .dump = true},
 		SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL, 0},
 	{"the same, interrupted after confluent was stopped",
-		{SERVER, .unit = UNIT_STOPPED, .database = true, .pending = true,
+		{SERVER, .unit = UNIT_STOPPED, .database = true, IN(IMPORTING),
 			.dropin = DROPIN_FED, .ran = true},
 		SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT | FOLLOWS, NULL,
 		LEAVES | RESTARTS | STEP_FILES | STEP_START},
 	{"the same, interrupted after the master key",
-		{FED, .member = true, .key = true, .enabling = true},
-		STEP_FOLLOW | STEP_BRIDGE | STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
+		{FED, .member = true, .key = true, IN(CONNECTING)},
+		STEP_FOLLOW | STEP_BRIDGE | STEP_LOAD, NULL, PRESENT},
 	{"the same, interrupted before the load",
-		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, .enabling = true},
-		STEP_LOAD, NULL, RETURNS | STEP_UNFOLLOW},
+		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .prepared = true, IN(CONNECTING)}, STEP_LOAD,
+		NULL, PRESENT},
 	{"a follower", {FOLLOWING}, 0, NULL, PRESENT},
 	{"a follower whose certificate is gone",
-		{FOLLOWER, .dropin = DROPIN_FOLLOWER, .loaded = true}, STEP_FOLLOW | STEP_LOAD,
-		NULL, PRESENT},
+		{FOLLOWER, IN(ENABLED), .dropin = DROPIN_FOLLOWER, .loaded = true},
+		STEP_FOLLOW | STEP_LOAD, NULL, PRESENT},
 	{"a follower with a drop-in of another release",
-		{FOLLOWER, .dropin = DROPIN_OTHER, .prepared = true, .loaded = true},
+		{FOLLOWER, IN(ENABLED), .dropin = DROPIN_OTHER, .prepared = true, .loaded = true},
 		STEP_FOLLOW | STEP_LOAD, NULL, PRESENT},
 	{"a follower that is to be fed", {FOLLOWING, .feed = true},
 		SWITCHES | RESTARTS | STEP_UNFOLLOW, NULL, PRESENT},
@@ -97,43 +101,43 @@ static const struct {
 	{"a confluent that is too old", {OWN, .too_old = true},
 		STEP_READ | SWITCHES | STEP_START_AGENT | STEP_GUARD | STEP_IMPORT, NULL, 0},
 	{"the same, which follows already", {FOLLOWING, .too_old = true}, 0, NULL, PRESENT},
-	{"enabled by 0.2.0", {FED, .member = true}, STEP_IMPORT | FOLLOWS, NULL, PRESENT},
-	{"the same, to stay fed", {FED, .member = true, .feed = true}, 0, NULL, PRESENT},
-	{"the same, on another port", {FED, .member = true, .other_port = true}, 0, NULL, PRESENT},
+	{"enabled by 0.2.0", {FED, IN(WITHOUT_USERS), .member = true}, STEP_IMPORT | FOLLOWS, NULL,
+		PRESENT},
+	{"the same, to stay fed", {FED, IN(WITHOUT_USERS), .member = true, .feed = true}, 0, NULL,
+		PRESENT},
+	{"the same, on another port", {FED, IN(WITHOUT_USERS), .member = true, .other_port = true},
+		0, NULL, PRESENT},
 	{"the same, whose agent still is of 0.2.0",
-		{.root = true,
-			.systemd = true,
-			.unit = UNIT_RUNNING,
-			.dropin = DROPIN_FED,
-			.behind = true,
-			.agent = true,
-			.guard = true},
+		{IN(ENABLED), .root = true, .systemd = true, .unit = UNIT_RUNNING,
+			.dropin = DROPIN_FED, .behind = true, .agent = true, .guard = true},
 		RESTARTS | STEP_FILES | FOLLOWS, NULL, LEAVES | STEP_STOP | RESTARTS | STEP_FILES},
 	{"enabled, while the collective is yet to be founded or joined",
-		{FED, .waits = true, .pending = true}, STEP_LATER, NULL, RETURNS},
+		{FED, .waits = true, IN(IMPORTING)}, STEP_LATER, NULL, RETURNS},
 	{"a member, on which confluent was installed",
 		{SERVER, .unit = UNIT_STOPPED, .agent = true, .member = true},
 		SWITCHES | STEP_GUARD | FOLLOWS, NULL, 0},
 	{"a disable, interrupted before confluent was started",
 		{SERVER, .unit = UNIT_STOPPED, .dropin = DROPIN_LEAVING, .ran = true,
-			.database = true, .member = true, .withdrawn = true},
-		STEP_READ | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | STEP_IMPORT | FOLLOWS,
-		NULL, LEAVES | STEP_START | STEP_START_AGENT},
-	{"a member that was disabled", {OWN, .member = true, .withdrawn = true},
-		STEP_READ | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | STEP_IMPORT | FOLLOWS,
-		NULL, 0},
-	{"the same, whose database was imported",
-		{OWN, .member = true, .withdrawn = true, .imported = true},
-		STEP_NO_IMPORT | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | FOLLOWS, NULL, 0},
-	{"the same with a dump",
-		{OWN, .member = true, .withdrawn = true, .imported = true, .dump = true},
-		STEP_IMPORT | SWITCHES | RESTARTS | STEP_FILES | STEP_GUARD | FOLLOWS, NULL, 0},
-	{"fed after an import", {FED, .member = true, .imported = true}, STEP_NO_IMPORT | FOLLOWS,
-		NULL, PRESENT},
-	{"the same, to stay fed", {FED, .member = true, .imported = true, .feed = true}, 0, NULL,
+			.database = true, .member = true, .withdrawn = true, IN(LEAVING)},
+		RESUMES | STEP_RETURN, NULL, LEAVES | STEP_START | STEP_START_AGENT},
+	{"a disable, interrupted before the switch",
+		{LOADED, IN(LEAVING), .withdrawn = true, .next = true}, 0, "repeat it first",
+		LEAVES | STEP_STOP | RESTARTS | STEP_START | STEP_SWITCH},
+	{"a member whose first enable was taken back", {OWN, .member = true, .withdrawn = true},
+		RESUMES | STEP_IMPORT, NULL, 0},
+	{"a member that was disabled", {DISABLED, .member = true}, RESUMES | STEP_RETURN, NULL, 0},
+	{"the same with a dump", {DISABLED, .member = true, .dump = true},
+		RESUMES | STEP_RETURN | STEP_IMPORT, NULL, 0},
+	{"the same without confluentdbutil", {DISABLED, .member = true, .no_tool = true}, 0,
+		"no confluentdbutil", 0},
+	{"the same, whose membership is gone", {DISABLED}, RESUMES | STEP_IMPORT, NULL, 0},
+	{"the same, interrupted before the comparison", {FED, IN(RETURNING), .member = true},
+		STEP_RETURN | FOLLOWS, NULL, RETURNS},
+	{"fed after an import", {FED, .member = true, IN(ENABLED)}, FOLLOWS, NULL, PRESENT},
+	{"the same, to stay fed", {FED, .member = true, IN(ENABLED), .feed = true}, 0, NULL,
 		PRESENT},
 	{"a follower's folder from a backup: its database is not imported",
-		{OWN, .member = true, .archived = true, .edited = true},
+		{OWN, IN(ENABLED), .member = true, .archived = true, .edited = true},
 		SWITCHES | STEP_START_AGENT | STEP_GUARD | FOLLOWS, NULL, 0, "enable' first"},
 };
 
@@ -163,7 +167,8 @@ END_TEST
 /* A follower whose `disable` has stopped confluent and made the database. */
 #define HALTED                                                                                     \
 	SERVER, .unit = UNIT_STOPPED, .dropin = DROPIN_FOLLOWER, .ran = true, .member = true,      \
-		.key = true, .archived = true, .loaded = true, .next = true
+		.key = true, .archived = true, .loaded = true, .next = true, IN(LEAVING)
+#define NO_AGENT       SERVER, IN(ENABLED), .dropin = DROPIN_FED, .ran = true, .member = true
 #define DATABASE_STEPS (STEP_EXPORT | STEP_SWITCH | STEP_UNFOLLOW)
 
 static const struct {
@@ -172,34 +177,24 @@ static const struct {
 	unsigned steps; /* of DATABASE_STEPS */
 	const char *refused;
 } leaving[] = {
-	{"the load has ended after enable was interrupted", {FOLLOWING, .enabling = true},
+	{"a follower during a reload", {FOLLOWER, IN(ENABLED), .dropin = DROPIN_FOLLOWER},
 		STEP_EXPORT | STEP_SWITCH},
-	{"a follower during a reload", {FOLLOWER, .dropin = DROPIN_FOLLOWER},
-		STEP_EXPORT | STEP_SWITCH},
-	{"the import of a named dump has failed", {FED, .member = true, .enabling = true}, 0},
-	{"the import has failed", {FED, .member = true, .pending = true}, 0},
-	{"nodes that were read at the socket wait", {FED, .member = true, .saved = true}, 0},
-	{"the archive is asked for", {FOLLOWING, .pending = true}, STEP_UNFOLLOW},
-	{"there has never been a collective", {FED}, 0},
-	{"no confluentdbutil", {FED, .member = true, .no_tool = true}, 0, "no confluentdbutil"},
-	{"no agent",
-		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_FED, .ran = true, .member = true},
+	{"the import has failed", {FED, .member = true, IN(IMPORTING)}, 0},
+	{"no confluentdbutil", {FED, IN(ENABLED), .member = true, .no_tool = true}, 0,
+		"no confluentdbutil"},
+	{"no agent", {NO_AGENT, .unit = UNIT_RUNNING}, 0, "systemctl start collectived"},
+	{"no agent, and a database that may be old", {NO_AGENT, .unit = UNIT_RUNNING, .next = true},
 		0, "systemctl start collectived"},
-	{"no agent, and a database that may be old",
-		{SERVER, .unit = UNIT_RUNNING, .dropin = DROPIN_FED, .ran = true, .member = true,
-			.next = true},
-		0, "systemctl start collectived"},
-	{"masked",
-		{SERVER, .unit = UNIT_MASKED, .dropin = DROPIN_FED, .ran = true, .member = true,
-			.agent = true},
-		0, "unmask"},
-	{"interrupted while the agent still runs", {HALTED, .agent = true},
+	{"masked", {NO_AGENT, .unit = UNIT_MASKED, .agent = true}, 0, "unmask"},
+	{"interrupted while the agent still runs",
+		{HALTED, .withdrawn = true, .agent = true, .serves = true},
 		STEP_EXPORT | STEP_SWITCH},
-	{"interrupted after the agent was stopped", {HALTED, .next_is_recent = true}, STEP_SWITCH},
-	{"the same, long ago", {HALTED}, 0, "systemctl start collectived"},
+	{"interrupted after the agent was stopped", {HALTED, .withdrawn = true}, STEP_SWITCH},
+	{"interrupted before the membership was suspended", {HALTED}, 0,
+		"systemctl start collectived"},
 	{"interrupted, and the agent was started as no member",
 		{HALTED, .agent = true, .withdrawn = true}, STEP_SWITCH},
-	{"interrupted after the switch", {FED, .member = true, .withdrawn = true}, 0},
+	{"interrupted after the switch", {FED, IN(LEAVING), .member = true, .withdrawn = true}, 0},
 };
 
 START_TEST(disable_chooses_the_database)
@@ -214,6 +209,57 @@ START_TEST(disable_chooses_the_database)
 		ck_assert_ptr_nonnull(strstr(err.text, leaving[_i].refused));
 	ck_assert_msg(
 		(steps & DATABASE_STEPS) == leaving[_i].steps, "%s: %x", leaving[_i].what, steps);
+}
+END_TEST
+
+/* What releases up to 0.9.0 have left. */
+static const struct {
+	const char *what;
+	struct hardware_facts facts;
+	struct hardware_markers markers;
+	enum switchover_phase phase;
+} former[] = {
+	{"never enabled", {OWN}, {}, PHASE_OWN},
+	{"interrupted at once", {OWN}, {.enabling = true}, PHASE_IMPORTING},
+	{"the import has failed", {FED, .member = true}, {.importing = true}, PHASE_IMPORTING},
+	{"nodes that were read at the socket wait", {FED, .member = true, .saved = true}, {},
+		PHASE_IMPORTING},
+	{"there has never been a collective", {FED}, {}, PHASE_IMPORTING},
+	{"enabled by 0.2.0", {FED, .member = true}, {}, PHASE_WITHOUT_USERS},
+	{"interrupted after the master key", {FED, .member = true, .key = true},
+		{.enabling = true, .imported = true}, PHASE_CONNECTING},
+	{"the load has ended since", {LOADED}, {.enabling = true}, PHASE_ENABLED},
+	{"fed", {FED, .member = true}, {.imported = true}, PHASE_ENABLED},
+	{"a follower whose marker was made by hand", {LOADED}, {.importing = true}, PHASE_ENABLED},
+	{"an interrupted disable", {LOADED, .withdrawn = true, .next = true}, {}, PHASE_LEAVING},
+	{"disabled", {OWN, .member = true, .withdrawn = true}, {.imported = true}, PHASE_DISABLED},
+	{"an interrupted return", {FED, .member = true}, {.enabling = true, .imported = true},
+		PHASE_RETURNING},
+	{"a first enable that was taken back", {OWN, .withdrawn = true}, {}, PHASE_OWN},
+};
+
+START_TEST(a_former_release_has_left_a_phase)
+{
+	ck_assert_msg(hardware_plan_former_phase(&former[_i].facts, &former[_i].markers) ==
+			      former[_i].phase,
+		"%s", former[_i].what);
+}
+END_TEST
+
+/* A transition that the table lacks would abort the command. */
+START_TEST(both_commands_can_begin_and_end_in_each_phase)
+{
+	const struct hardware_facts f = {
+		.phase = _i / 4, .moved = true, .member = _i & 1, .ran = _i & 2};
+	const enum switchover_phase next[] = {
+		hardware_plan_first_phase(&f), hardware_plan_last_phase(&f)};
+	struct sm sm;
+
+	sm_init(&sm, &switchover_machine, f.phase, 0, NULL, NULL);
+	ck_assert_int_eq(switchover_find(sm_name(&sm)), f.phase);
+	ck_assert(switchover_is_settled(next[1]));
+	for (size_t i = 0; i < ARRAY_SIZE(next); i++)
+		ck_assert(next[i] == f.phase || *sm_edge_reason(&sm, next[i]));
 }
 END_TEST
 
@@ -522,9 +568,6 @@ START_TEST(the_drop_in_comes_and_goes)
 	ck_assert(ran);
 	ck_assert_int_eq(server_write_dropin(&paths, DROPIN_FED_ONLY, true, &err), 0);
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_FED_ONLY);
-	ck_assert_int_eq(server_set_note(&paths, SERVER_IMPORTING, true, &err), 0);
-	ck_assert_int_eq(server_set_note(&paths, SERVER_ENABLING, true, &err), 0);
-	ck_assert(server_has_note(&paths, SERVER_IMPORTING));
 	ck_assert_int_eq(server_retire_dropin(&paths, &err), 0);
 	ck_assert(!file_exists(path));
 	ck_assert_int_eq(server_dropin(&paths, &ran), DROPIN_LEAVING);
@@ -662,6 +705,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(t, the_state_of_a_unit_is_understood, 0, (int)ARRAY_SIZE(units));
 	tcase_add_loop_test(t, disable_chooses_the_database, 0, (int)ARRAY_SIZE(leaving));
 	tcase_add_loop_test(t, the_next_database_takes_the_place_of_the_former_one, 0, 3);
+	tcase_add_loop_test(t, a_former_release_has_left_a_phase, 0, (int)ARRAY_SIZE(former));
+	tcase_add_loop_test(t, both_commands_can_begin_and_end_in_each_phase, 0, 4 * PHASES);
 	tcase_add_test(t, paths_that_the_drop_in_hides_are_found);
 	tcase_add_test(t, versions_before_3_9_are_too_old);
 	tcase_add_test(t, confluent_is_recognised_by_its_service);

@@ -29,6 +29,9 @@ files = {{
              "nodes": {{name: {{k: {{"value": v}} for k, v in node.items()}} for name, node in nodes.items()}},
              "users": {{"alice": {{"id": "1", "role": "Administrator", "cryptpass": "AAAA!AAAA"}}}}}},
 }}
+for name, kept in (("main", "restored"), ("collective", "members")):
+    if os.path.exists(f"/etc/confluent/cfg/{{kept}}.json"):
+        files[name] = json.load(open(f"/etc/confluent/cfg/{{kept}}.json"))
 for name, content in files.items():
     json.dump(content, open(f"{{sys.argv[3]}}/{{name}}.json", "w"))
 """
@@ -106,6 +109,11 @@ class FollowingServices(Services):
     def stop_all(self):
         for unit in list(self.processes)[::-1]:
             self.systemctl("stop", unit)
+
+    def power_off(self):
+        for process in self.processes.values():
+            process.kill()
+        super().power_off()
 
     def close(self):
         try:

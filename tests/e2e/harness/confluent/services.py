@@ -48,7 +48,7 @@ with socket.socket(socket.AF_UNIX) as test:
     print(json.loads(test.makefile().read()), end="")
 """
 # The beginning of a stand-in for confluentdbutil. Like the real one, it restores only while it sees no confluent. It
-# keeps the users in a file of their own, which only tests read. /etc/confluent/refuse makes it fail halfway.
+# keeps the users and the whole dump in files of their own. /etc/confluent/refuse makes it fail halfway.
 RESTORE = """
 import dbm, json, os, pickle, sys
 if sys.argv[1] == "restore":
@@ -60,6 +60,7 @@ if sys.argv[1] == "restore":
     nodes = {name: {key: item["value"] for key, item in node.items() if "value" in item}
              for name, node in main["nodes"].items()}
     json.dump(nodes, open("/etc/confluent/cfg/nodes", "w"))
+    json.dump(main, open("/etc/confluent/cfg/restored.json", "w"))
     json.dump(sorted(main["users"]), open("/etc/confluent/cfg/user-names", "w"))
     for area, known in (("users", {"id", "role", "displayname", "cryptpass"}), ("usergroups", {"role"})):
         with dbm.open(f"/etc/confluent/cfg/{area}", "c") as stored:
@@ -167,10 +168,20 @@ class Services:
             os.remove(self.confluent.path)
             self.confluent = None
 
+    def power_off(self):
+        """In place of close(), after the server's disk was cut."""
+        for process in (self.server.process, self.confluent and self.confluent.process):
+            if process:
+                process.kill()
+        self._end()
+
     def close(self):
         """The kernel ends a process with the thread that started it, so the agent is ended in order first."""
         for unit in (AGENT, CONFLUENT):
             self.systemctl("stop", unit)
+        self._end()
+
+    def _end(self):
         self.listener.shutdown()
         self.listener.server_close()
         self.namespace.kill()

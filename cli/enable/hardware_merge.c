@@ -1,0 +1,231 @@
+#include "config.h"
+#include "cli/enable/hardware_merge.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/commands.h"
+#include "model/account_rules.h"
+#include "plan/backup.h"
+#include "plan/comeback.h"
+
+static const struct area {
+	const char *name, *kind;
+} areas[] = {
+	{"nodegroups", "group"}, {"nodes", "node"}, {"usergroups", "usergroup"}, {"users", "user"}};
+
+/* The members of a JSON object, which json_get() would search one by one. */
+struct index {
+	const json **at;
+	size_t n;
+};
+
+static struct index index_of(const json *object)
+{
+	struct index index;
+
+	index.at = answer_sorted(json_is_object(object) ? object : NULL, &index.n);
+	return index;
+}
+
+static void index_done(struct index *index)
+{
+	free(index->at);
+}
+
+static int index_compare(const void *name, const void *member)
+{
+	return strcmp(name, json_name(*(const json *const *)member));
+}
+
+static const json *index_find(const struct index *index, const char *name)
+{
+	const json **found = bsearch(name, index->at, index->n, sizeof(*index->at), index_compare);
+
+	return found ? *found : NULL;
+}
+
+static bool same(const json *a, const json *b)
+{
+	return a == b || json_equal(a, b);
+}
+
+/* ---- confluent's changes ---- */
+
+static void add_row(json *rows, const struct area *area, const json *object, const char *change)
+{
+	json *row = json_add(rows, json_new_object());
+
+	json_set_str(row, "kind", area->kind);
+	json_set_str(row, "name", json_name(object));
+	json_set_str(row, "change", change);
+}
+
+json *hardware_merge_changes(const struct hardware_sides *sides)
+{
+	json *rows = json_new_array();
+
+	for (const struct area *area = areas; area < areas + ARRAY_SIZE(areas); area++) {
+		CLEANUP(index_done)
+		struct index before = index_of(json_get(sides->handed_over, area->name));
+		CLEANUP(index_done)
+		struct index now = index_of(json_get(sides->confluent, area->name));
+
+		for (size_t i = 0; i < now.n; i++) {
+			const json *old = index_find(&before, json_name(now.at[i]));
+
+			if (!same(old, now.at[i]))
+				add_row(rows, area, now.at[i], old ? "changed" : BACKUP_CREATED);
+		}
+		for (size_t i = 0; i < before.n; i++) {
+			if (!index_find(&now, json_name(before.at[i])))
+				add_row(rows, area, before.at[i], BACKUP_DELETED);
+		}
+	}
+	return rows;
+}
+
+/* ---- merging ---- */
+
+static bool state_is_part_of(const json *part, const json *whole)
+{
+	const json *it;
+
+	json_foreach (it, part) {
+		if (comeback_is_state(json_name(it)) && !same(it, json_get(whole, json_name(it))))
+			return false;
+	}
+	return true;
+}
+
+static bool same_state(const json *a, const json *b)
+{
+	return state_is_part_of(a, b) && state_is_part_of(b, a);
+}
+
+/* True: the attribute is as confluent has it. `o` has one object of each side. */
+static bool takes(const struct hardware_sides *o, const char *name, bool state, bool only_state)
+{
+	if (comeback_is_state(name))
+		return state;
+	return !only_state && !same(json_get(o->handed_over, name), json_get(o->confluent, name));
+}
+
+static json *merge_object(const struct hardware_sides *o, bool only_state)
+{
+	const bool state = !same_state(o->handed_over, o->confluent) &&
+			   (!only_state || (o->former && same_state(o->former, o->collective)));
+	json *merged = json_new_object();
+	const json *it;
+
+	json_foreach (it, o->collective) {
+		if (!takes(o, json_name(it), state, only_state))
+			json_set(merged, json_name(it), json_clone(it));
+	}
+	json_foreach (it, o->confluent) {
+		if (takes(o, json_name(it), state, only_state))
+			json_set(merged, json_name(it), json_clone(it));
+	}
+	return merged;
+}
+
+static json *merge_area(const struct hardware_sides *sides, const char *area, bool only_state)
+{
+	const json *base = sides->handed_over ? sides->handed_over : sides->collective;
+	CLEANUP(index_done) struct index before = index_of(json_get(base, area));
+	CLEANUP(index_done) struct index former = index_of(json_get(sides->former, area));
+	CLEANUP(index_done) struct index confluent = index_of(json_get(sides->confluent, area));
+	CLEANUP(index_done) struct index collective = index_of(json_get(sides->collective, area));
+	json *merged = json_new_object();
+
+	for (size_t i = 0; i < collective.n; i++) {
+		const char *name = json_name(collective.at[i]);
+		const struct hardware_sides o = {.handed_over = index_find(&before, name),
+			.former = index_find(&former, name),
+			.confluent = index_find(&confluent, name),
+			.collective = collective.at[i]};
+
+		if (o.confluent)
+			json_set(merged, name, merge_object(&o, only_state));
+		else if (!o.handed_over || only_state)
+			json_set(merged, name, json_clone(o.collective));
+	}
+	for (size_t i = 0; i < confluent.n && !only_state; i++) {
+		const char *name = json_name(confluent.at[i]);
+
+		if (!index_find(&collective, name) &&
+			!same(index_find(&before, name), confluent.at[i]))
+			json_set(merged, name, json_clone(confluent.at[i]));
+	}
+	return merged;
+}
+
+json *hardware_merge(const struct hardware_sides *sides, bool only_state)
+{
+	json *merged = json_new_object();
+
+	for (size_t i = 0; i < ARRAY_SIZE(areas); i++)
+		json_set(merged, areas[i].name, merge_area(sides, areas[i].name, only_state));
+	return merged;
+}
+
+void hardware_merge_revoke(const struct hardware_sides *sides, const json *missing, json *merged)
+{
+	const json *row;
+
+	json_foreach (row, missing) {
+		const char *name = answer_text(row, "name");
+		const json *before = json_get(json_get(sides->handed_over, "users"), name);
+		const json *now = json_get(json_get(sides->confluent, "users"), name);
+		json *user = (json *)json_get(json_get(merged, "users"), name);
+		CLEANUP(json_wipep) json *suspects = NULL;
+		const json *it;
+
+		if (!user || !text_eq(answer_text(row, "kind"), "user"))
+			continue;
+		suspects = json_clone(before ? before : user);
+		json_foreach (it, suspects) {
+			if (account_attribute_is_secret(json_name(it)) &&
+				(!sides->handed_over ||
+					(before && !same(it, json_get(now, json_name(it))))))
+				json_remove(user, json_name(it));
+		}
+	}
+}
+
+/* ---- the collective's changes ---- */
+
+/* Returns an object with a member "KIND NAME" for each row. */
+static json *objects_of(const json *rows)
+{
+	json *objects = json_new_object();
+	const json *it;
+
+	json_foreach (it, rows) {
+		CLEANUP(freep)
+		char *key = xasprintf("%s %s", answer_text(it, "kind"), answer_text(it, "name"));
+
+		json_set_null(objects, key);
+	}
+	return objects;
+}
+
+bool hardware_merge_diverges(
+	const json *of_collective, const json *of_confluent, const json *missing)
+{
+	CLEANUP(json_freep) json *changed = objects_of(of_collective);
+	CLEANUP(json_freep) json *offered = objects_of(of_confluent);
+	CLEANUP(json_freep) json *lacking = objects_of(missing);
+	CLEANUP(index_done) struct index is_offered = index_of(offered);
+	CLEANUP(index_done) struct index is_lacking = index_of(lacking);
+	const json *it;
+
+	json_foreach (it, changed) {
+		if (!index_find(&is_offered, json_name(it)) ||
+			index_find(&is_lacking, json_name(it)))
+			return true;
+	}
+	return false;
+}
