@@ -11,6 +11,15 @@
 #include "base/file.h"
 #include "base/mem.h"
 
+/* Returns the next line. */
+static const char *copy_line(const char *text, char *to, size_t size)
+{
+	const size_t len = strcspn(text, "\n");
+
+	snprintf(to, size, "%.*s", (int)len, text);
+	return text + len + (text[len] == '\n');
+}
+
 int phase_file_read(const char *folder, struct phase_file *ret, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(folder, PHASE_FILE);
@@ -19,7 +28,8 @@ int phase_file_read(const char *folder, struct phase_file *ret, struct err *err)
 
 	*ret = (struct phase_file){};
 	if (rc == 0)
-		(void)sscanf(buf_cstr(&text), "%31[ -~] %255[ -~]", ret->phase, ret->command);
+		copy_line(copy_line(buf_cstr(&text), ret->phase, sizeof(ret->phase)), ret->command,
+			sizeof(ret->command));
 	return rc;
 }
 
