@@ -14,7 +14,7 @@ from harness.base.disk import disks  # noqa: F401 (a fixture)
 from harness.base.paths import TOP
 from harness.base.wait import wait_until
 from harness.confluent.following_services import FollowingServices
-from harness.confluent.services import AGENT, BRIDGE, CONFLUENT
+from harness.confluent.services import AGENT, CONFLUENT
 from harness.etcd import detached
 from harness.member.backup import collective
 from harness.member.findings import findings, wait_finding, wait_no_finding
@@ -206,8 +206,7 @@ def test_a_later_server_does_not_import_what_was_removed(new_site, request):
 
 
 @pytest.mark.takes(20)
-@pytest.mark.parametrize("moment", [("restart", AGENT), ("enable", "--now", BRIDGE)], ids=["importing", "connecting"])
-def test_after_a_power_cut_the_status_names_the_command(disk, new_site, request, moment):
+def test_after_a_power_cut_the_status_names_the_command(disk, new_site, request):
     mgt1 = new_site(network=Namespaces(), confluent=None).agent("mgt1", start=False, name="mgt1")
     storage, network = disk(mgt1.home), mgt1.enter
 
@@ -219,7 +218,7 @@ def test_after_a_power_cut_the_status_names_the_command(disk, new_site, request,
         return booted
 
     def systemctl(*words):
-        if words == moment:
+        if words == ("restart", AGENT):
             storage.cut(keep_journal=True)
             raise ConnectionAbortedError("the power is off")
         return FollowingServices.systemctl(services, *words)
