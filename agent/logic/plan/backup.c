@@ -1536,14 +1536,13 @@ static bool backup_check_state(struct backup *backup, const struct db *db)
 {
 	const size_t groups = backup->groups.n, all = groups + backup->nodes.n;
 
-	for (size_t end = MIN(backup->at + BACKUP_SLICE, all); backup->at < end; backup->at++) {
-		const size_t i = backup->at;
-
-		if (i < groups)
-			backup_decide_state(backup, db, &backup->groups.at[i], false, true);
-		else
-			backup_decide_state(backup, db, &backup->nodes.at[i - groups], true, true);
+	/* A group is a slice of its own, because each of its nodes may need a preview. */
+	if (backup->at < groups) {
+		backup_decide_state(backup, db, &backup->groups.at[backup->at++], false, true);
+		return true;
 	}
+	for (size_t end = MIN(backup->at + BACKUP_SLICE, all); backup->at < end; backup->at++)
+		backup_decide_state(backup, db, &backup->nodes.at[backup->at - groups], true, true);
 	return backup->at < all;
 }
 

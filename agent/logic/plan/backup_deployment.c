@@ -256,6 +256,16 @@ static const struct decision *find_decision(const struct deciding *d, const char
 	return NULL;
 }
 
+/* A group's expression may have a result only on its nodes, so its value in effect does not show that it is held back. */
+static void report_held_expression(const struct deciding *d, const struct decision *decision)
+{
+	struct preview_origin origin;
+
+	secret_free(preview_text(&d->after, decision->attribute, &origin));
+	if (decision->expression && !text_eq(origin.expression, decision->expression))
+		report_held(d, decision->attribute);
+}
+
 static void decide_object(struct deciding *d)
 {
 	struct backup_object *object = d->object;
@@ -276,6 +286,8 @@ static void decide_object(struct deciding *d)
 		for (size_t i = 0; i < DECIDED; i++)
 			again |= enforce(d, &d->decisions[i]);
 	}
+	for (size_t i = 0; i < DECIDED && !d->node; i++)
+		report_held_expression(d, &d->decisions[i]);
 }
 
 /* ---- the nodes of a group ---- */
@@ -307,6 +319,41 @@ static bool gets_state_expression(const struct backup_object *object)
 	return false;
 }
 
+struct deletions {
+	const struct deciding *d;
+	bool found;
+};
+
+static bool find_deletion(const char *name, const struct db_value *value UNUSED, void *arg)
+{
+	struct deletions *deletions = arg;
+
+	deletions->found = backup_deletes(deletions->d->backup, deletions->d->object, false, name);
+	return !deletions->found;
+}
+
+/* Most groups of a backup are as in the database, and their nodes need no preview. */
+static bool group_is_edited(const struct deciding *d)
+{
+	struct deletions deletions = {.d = d};
+	uint32_t group;
+
+	if (!db_group_find(d->db, d->object->name, &group))
+		return true;
+	for (size_t i = 0; i < d->object->n; i++) {
+		const struct backup_value *value = &d->object->values[i];
+		struct db_value present;
+
+		if (value->keep || text_eq(value->name, "noderange"))
+			continue;
+		if (!db_group_own(d->db, group, value->name, &present) ||
+			!text_eq(present.text, value->text))
+			return true;
+	}
+	db_group_each(d->db, group, find_deletion, &deletions);
+	return deletions.found;
+}
+
 static void protect_nodes(struct deciding *d)
 {
 	const struct comeback_group group = {.edited = d->after,
@@ -316,7 +363,7 @@ static void protect_nodes(struct deciding *d)
 		.site = d->options->site};
 	char attribute[ATTRIBUTE_NAME_MAX + 1];
 
-	while (comeback_group_objection(&group, attribute))
+	while (group_is_edited(d) && comeback_group_objection(&group, attribute))
 		group_hold(d, attribute);
 	d->object->state_expressions |= gets_state_expression(d->object);
 }

@@ -51,6 +51,8 @@ static const struct row {
 	{MEMBER G PENDING "=el9", G "noderange=n1 " NODE, "!" G PENDING " " N PENDING "=el9", "n1: " PENDING},
 	{GROUP G ARMED "=once " G TOKEN "=x " NODE, JOINS, N ARMED "= " N TOKEN "= " G ARMED "=once", "n1: " ARMED},
 	{NODE, GROUP G PENDING "=el9 " JOINS, "!" G PENDING " !" N PENDING, "g: " PENDING},
+	{GROUP, GROUP G PENDING "={custom.os}", "!" G PENDING, "g: " PENDING},
+	{GROUP G PENDING "={custom.os}", GROUP G PENDING "={custom.os}", G PENDING "={custom.os}"},
 	{NODE, GROUP G LOCK "=locked " JOINS, G LOCK "=locked !" N LOCK, "n1: " LOCK},
 
 	/* A node that is created has keys, profile and lock, but is neither armed nor pending. */
@@ -127,7 +129,9 @@ static void fill(const char *key, const char *value, void *arg)
 		free(f->object);
 		f->object = xstrdup(object);
 	}
-	if (!text_eq(attribute, "groups"))
+	if (*value == '{')
+		backup_value(f->backup, attribute, BACKUP_EXPRESSION, value, strlen(value));
+	else if (!text_eq(attribute, "groups"))
 		backup_value(f->backup, attribute,
 			text_eq(attribute, KEY) ? BACKUP_HASH : BACKUP_VALUE, value, strlen(value));
 	else if (*value)
