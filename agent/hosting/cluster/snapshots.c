@@ -76,11 +76,13 @@ static void snapshots_take_record(struct snapshots *s, const struct store_kv *kv
 	if (kv->mod_revision == s->last_rev)
 		return;
 	s->last_rev = kv->mod_revision;
-	if (etcd_snapshot_decode(&s->last, kv->value, kv->value_len, &err) < 0)
+	if (etcd_snapshot_decode(&s->last, kv->value, kv->value_len, &err) < 0) {
 		log_warning("etcd", "%s can't be used: %s", KEY_ETCD_SNAPSHOT, err.text);
-	else if (s->last.at) /* otherwise its file is gone */
-		return;
-	s->last = (struct etcd_snapshot_record){.at = 0};
+		s->last = (struct etcd_snapshot_record){.at = 0};
+	} else if (!s->last.at) {
+		/* Its file is gone. */
+		s->last = (struct etcd_snapshot_record){.most_nodes = s->last.most_nodes};
+	}
 }
 
 static void snapshots_read_key(struct snapshots *s)
