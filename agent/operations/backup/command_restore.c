@@ -70,6 +70,7 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "model/db.h"
+#include "model/deployment.h"
 #include "plan/backup.h"
 #include "plan/backup_loss.h"
 #include "plan/plan.h"
@@ -902,7 +903,9 @@ static void restore_check(struct command *cmd)
 		command_fail(r->cmd, err.text);
 		return;
 	}
-	if (!r->knows_profiles && backup_has_deployments(r->backup)) {
+	/* Through an expression, any attribute may change the pending profile. */
+	if (!r->knows_profiles &&
+		(backup_has_deployments(r->backup) || db_has_expression(db, DEPLOYMENT_PENDING))) {
 		r->knows_profiles = true;
 		profiles_await(cmd, restore_check);
 		return;

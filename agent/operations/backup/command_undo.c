@@ -34,6 +34,7 @@
 #include "io/loop.h"
 #include "io/worker.h"
 #include "member/member.h"
+#include "model/deployment.h"
 #include "model/keys.h"
 #include "noderange/noderange_list.h"
 #include "plan/plan.h"
@@ -461,10 +462,11 @@ static void undo_on_read(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
 	const struct undoing *u = cmd->work;
+	const struct db *db = command_db(cmd, NULL);
 
 	if (rc < 0)
 		undo_fail_to_read(cmd, rc, why);
-	else if (undo_has_profiles(u->undo))
+	else if (undo_has_profiles(u->undo) || (db && db_has_expression(db, DEPLOYMENT_PENDING)))
 		profiles_await(cmd, undo_check_some);
 	else
 		command_later(cmd, undo_check_some);
