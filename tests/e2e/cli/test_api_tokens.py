@@ -1,28 +1,30 @@
-"""A token of the real confluent works after each move of its database, and a revoked one after none."""
+"""A token of the real confluent works after each move of its database, and a revoked one after none. Nor does anything
+else of the past come back when confluent returns to the collective."""
 
 import base64
 import contextlib
 import http.client
 import json
+import re
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness.base.wait import wait_until
 from harness.confluent.real import since
 from harness.machines.confluent_machine import Room
+from harness.machines.confluent_steps import repeat
 
 pytestmark = [pytest.mark.real_confluent, since(4, why="it has no API keys")]
 
 KEYS = "/sessions/current/apikey/"
-
-
-class Pair(Room):
-    NAMES = "mgt1", "mgt2"
+PASSWORD = "secret.hardwaremanagementpassword"
 
 
 @pytest.fixture(name="servers")
-def make_servers():
-    room = Pair()
+def make_servers(request):
+    room = Room()
+    room.NAMES = Room.NAMES[:getattr(request, "param", 2)]
     try:
         room.boot_servers()
         yield list(room.servers.values())
@@ -88,3 +90,46 @@ def test_tokens_survive_and_revoked_ones_do_not_return(servers):
     expect(mgt1, {alice: 200, bob: 401, later: 200})
     user = json.loads(mgt1.type("confluentdbutil -u dump /root/own && cat /root/own/main.json"))["users"]["alice"]
     assert user["later"] == "field" and list(user["secret.later"]) == ["cryptvalue"]
+
+
+@pytest.mark.takes(90)
+@pytest.mark.parametrize("servers", [1], indirect=True)
+def test_confluent_returns_with_what_it_has_done_alone(servers):
+    def secrets():
+        mgt1.type("collective dump --force --for-confluent /root/check")
+        main, keys = (json.loads(mgt1.type(f"cat /root/check/{name}.json")) for name in ("main", "keys"))
+        key = base64.b64decode(keys["cryptkey"].split(":")[1])
+        nonce, text, tag, _ = map(base64.b64decode, main["nodegroups"]["compute"][PASSWORD]["cryptvalue"].split("!"))
+        return AESGCM(key).decrypt(nonce, text + tag, None), list(main["users"])
+
+    mgt1, = servers
+    mgt1.type("chown -R confluent: /etc/confluent; systemctl enable --now confluent")
+    repeat(mgt1, "nodelist")
+    mgt1.type(f"nodegroupdefine compute 'location.u={{n1*2}}' net.bootable=true crypted.rootpassword=root "
+              f"{PASSWORD}=old")
+    mgt1.type("nodedefine n1-n3 groups=compute; nodegroupdefine odd noderange=n1,n3")
+    mgt1.type("nodeattrib n1 deployment.pendingprofile=alma9 deployment.apiarmed=once")
+    for user in ("alice", "bob", "carol"):
+        mgt1.request("create", "/users/", {"name": user, "role": "Administrator", "password": "password"})
+    alice, bob = (wait_until(lambda u=user: new_token(mgt1, u), "a token") for user in ("alice", "bob"))
+    mgt1.install_agent()
+    mgt1.type("collective hardware enable --yes")
+
+    mgt1.type("collective hardware disable --yes")
+    assert "Since 'hardware disable'" not in mgt1.type("collective hardware enable --dry-run 2>&1")
+    mgt1.type("nodeattrib n1 -c deployment.pendingprofile; nodeattrib n1 deployment.apiarmed= deployment.profile=alma9")
+    mgt1.type(f"noderemove n2; nodedefine n4 groups=compute; nodegroupattrib compute {PASSWORD}=new")
+    mgt1.request("delete", "/users/carol")
+    assert wait_until(lambda: web(mgt1, bob, KEYS + "revokeall", {"all": True}), "the web API", every=0.5)[0] == 200
+    alone = mgt1.type("nodeattrib everything --blame | grep -v collective.manager:")
+
+    said = mgt1.type("collective hardware enable --yes 2>&1")
+    print(said)
+    assert mgt1.type("nodeattrib everything --blame | grep -v collective.manager:") == alone
+    assert secrets() == (b"new", ["alice", "bob"])
+    expect(mgt1, {alice: 200, bob: 401})
+
+    mgt1.type(re.search(r"collective undo \S+", said)[0] + " --yes || [ $? = 4 ]")
+    assert mgt1.type("nodelist").split() == ["n1", "n2", "n3"] and secrets() == (b"old", ["alice", "bob", "carol"])
+    assert "once" not in mgt1.type("nodeattrib n1 deployment.apiarmed")
+    expect(mgt1, {alice: 200, bob: 401})
