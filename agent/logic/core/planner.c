@@ -51,6 +51,7 @@ enum fitness {
 	FIT_OUT_OF_SERVICE,
 	FIT_DRAINED,
 	FIT_FAILING,
+	FIT_DOUBTED,
 	FIT_HELD_DOWN,
 	FIT_BEST,
 
@@ -98,6 +99,8 @@ static enum fitness fitness(
 		return MIN(fit, FIT_CUT_OFF);
 	if (bitset_has(&reach->unprobed, member))
 		return MIN(fit, FIT_OUT_OF_SERVICE);
+	if (bitset_has(&reach->doubted, member))
+		return MIN(fit, FIT_DOUBTED);
 	return fit;
 }
 
@@ -105,6 +108,7 @@ void planner_reach_done(struct planner_reach *reach)
 {
 	bitset_done(&reach->reaching);
 	bitset_done(&reach->unprobed);
+	bitset_done(&reach->doubted);
 	bitset_done(&reach->cut_off);
 	bitset_done(&reach->overdue);
 }

@@ -25,8 +25,8 @@
  *    A member without a program gets none of these.
  *  - A member that is cut off from a node's BMC, or has yet to probe it, does not work for that node: it gets the
  *    node only if that would be orphaned otherwise. Once it is overdue, the node goes to a working candidate that is
- *    known to reach the BMC, but not during that candidate's hold-down. So two members that lose the BMCs in turn
- *    can't pass a node back within that time.
+ *    known to reach the BMC, but not during that candidate's hold-down. A member that is only doubted works, but
+ *    comes after the others, even as the preferred manager.
  *  - Some members may be unable to drive a node, which the caller says by the set of the `capable` ones. While a
  *    capable candidate is available, the node goes to no other, not even to its preferred manager or by
  *    planner_balance(). Otherwise the rules above apply, and among members of one class a capable one comes first.
@@ -91,6 +91,7 @@ struct planner_member {
 struct planner_reach {
 	struct bitset reaching; /* it answers them */
 	struct bitset unprobed; /* it answers others, and these have just started */
+	struct bitset doubted;	/* these work, but may be about to be cut off */
 	struct bitset cut_off;	/* it answers others, but not these */
 	struct bitset
 		overdue; /* those that have been cut off for so long that they lose the nodes */

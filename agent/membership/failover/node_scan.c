@@ -534,6 +534,8 @@ static void reach_add(struct planner_reach *reach, uint32_t member, enum reach_s
 		bitset_add(&reach->reaching, member);
 	if (state == REACH_PROBING)
 		bitset_add(&reach->unprobed, member);
+	if (state == REACH_DOUBTED)
+		bitset_add(&reach->doubted, member);
 	if (state >= REACH_LOST)
 		bitset_add(&reach->cut_off, member);
 	if (state == REACH_DUE)
@@ -542,7 +544,7 @@ static void reach_add(struct planner_reach *reach, uint32_t member, enum reach_s
 
 static bool reach_equal(const struct planner_reach *a, const struct planner_reach *b)
 {
-	return bitset_equal(&a->reaching, &b->reaching) &&
+	return bitset_equal(&a->reaching, &b->reaching) && bitset_equal(&a->doubted, &b->doubted) &&
 	       bitset_equal(&a->unprobed, &b->unprobed) && bitset_equal(&a->cut_off, &b->cut_off) &&
 	       bitset_equal(&a->overdue, &b->overdue);
 }

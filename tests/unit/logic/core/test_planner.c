@@ -317,7 +317,7 @@ END_TEST
 
 /* ---- BMCs out of reach ---- */
 
-/* Begins a plan. Each member has a letter: it reaches the BMCs, is unprobed, cut off or overdue, or nothing is known (?). */
+/* Begins a plan. Each member has a letter: it reaches the BMCs, is unprobed, doubted, cut off or overdue, or nothing is known (?). */
 static void begin_with_reach(const char *letters)
 {
 	for (uint32_t i = 0; letters[i]; i++) {
@@ -325,6 +325,8 @@ static void begin_with_reach(const char *letters)
 			bitset_add(&reach.reaching, i);
 		if (letters[i] == 'u')
 			bitset_add(&reach.unprobed, i);
+		if (letters[i] == 'd')
+			bitset_add(&reach.doubted, i);
 		if (letters[i] == 'c' || letters[i] == 'o')
 			bitset_add(&reach.cut_off, i);
 		if (letters[i] == 'o')
@@ -369,6 +371,11 @@ static const struct {
 	{"?ur", {{}, UP(), UP(.draining = true)}, "moves", 2, PLANNER_GONE, 1},
 	{"?cu", {{}, UP(), UP()}, "moves", 2, PLANNER_GONE, 0},
 	{"?oo", {{}, UP(), UP()}, "moves", 1, PLANNER_GONE, 0},
+	/* A doubt changes the choice, and refuses nothing. */
+	{"?dr", {{}, UP(), UP()}, "moves", 2, PLANNER_GONE, 2},
+	{"rdr", {UP(.draining = true), UP(), UP()}, "moves", 2, PLANNER_DRAINED, 3},
+	{"rdc", {UP(.draining = true), UP(), UP()}, "moves", 1, PLANNER_DRAINED, 2},
+	{"drr", {UP(), UP(), UP()}, "stays", .holders = 3},
 	/* A drain or an outage gives no node to a member that lacks the BMC. */
 	{"rcr", {UP(.draining = true), UP(), UP()}, "moves", 2, PLANNER_DRAINED, 2},
 	{"rcu", {UP(.draining = true), UP(), UP()}, "kept", .holders = 1},
