@@ -46,22 +46,27 @@ static void probes_resolve(struct probe *probes, size_t n)
 	CLEANUP(freep) const char **names = xcalloc(n + 1, sizeof(*names));
 	CLEANUP(freep) struct probe **order = xcalloc(n + 1, sizeof(*order));
 	CLEANUP(freep) struct host *hosts = xcalloc(n + 1, sizeof(*hosts));
+	/* If the time is too short for all names, it must not be the same ones that are late in each round. */
+	const size_t first = n ? random_u64() % n : 0;
 	size_t front = 0, back = n;
 
 	for (size_t i = 0; i < n; i++) {
-		const bool urgent = probes[i].is_witness && !probes[i].addresses.n;
+		struct probe *probe = &probes[(first + i) % n];
+		const bool urgent = probe->is_witness && !probe->addresses.n;
 		const size_t place = urgent ? front++ : --back;
 
-		order[place] = &probes[i];
-		names[place] = probes[i].endpoint.host;
+		order[place] = probe;
+		names[place] = probe->endpoint.host;
 	}
 	resolver_resolve(
 		names, n, clock_boot() + (front ? RESOLVE_TIME_WITNESS : RESOLVE_TIME), hosts);
 	for (size_t i = 0; i < n; i++) {
-		if (hosts[i].late)
-			order[i]->addresses.late = true;
-		else
-			order[i]->addresses = hosts[i];
+		struct host *known = &order[i]->addresses;
+
+		if (!hosts[i].late)
+			*known = hosts[i];
+		known->late = hosts[i].late;
+		known->starved = hosts[i].starved;
 	}
 }
 
@@ -104,12 +109,6 @@ static int target_send(const struct target *target, struct pollfd *fd)
 	return ipmi && send(fd->fd, ipmi_request, sizeof(ipmi_request), 0) < 0 ? errno : 0;
 }
 
-static bool is_shortage(int error)
-{
-	return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS ||
-	       error == EAGAIN;
-}
-
 static void run_send(struct run *run, unsigned try)
 {
 	for (size_t i = 0; i < run->n; i++) {
@@ -121,7 +120,7 @@ static void run_send(struct run *run, unsigned try)
 		error = target_send(&run->targets[i], &run->fds[i]);
 		if (error)
 			socket_close(&run->fds[i]);
-		if (is_shortage(error))
+		if (resolver_is_shortage(error) || error == EAGAIN)
 			probe->result = PROBE_UNSENT;
 	}
 }
@@ -194,8 +193,9 @@ void probe_run(struct probe *probes, size_t n)
 	probes_resolve(probes, n);
 	for (struct probe *probe = probes; probe < probes + n; probe++) {
 		const bool fits = run.n < descriptors.rlim_cur / DESCRIPTOR_SHARE;
+		const bool starved = probe->addresses.starved && !probe->addresses.n;
 
-		probe->result = fits ? PROBE_SILENT : PROBE_UNSENT;
+		probe->result = fits && !starved ? PROBE_SILENT : PROBE_UNSENT;
 		for (unsigned i = 0; fits && i < probe->addresses.n; i++)
 			run_add(&run, probe, probe->addresses.at[i]);
 		tries = MAX(tries, probe->tries);

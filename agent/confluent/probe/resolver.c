@@ -1,6 +1,7 @@
 #include "config.h"
 #include "probe/resolver.h"
 
+#include <errno.h>
 #include <netdb.h>
 #include <poll.h>
 #include <pthread.h>
@@ -30,6 +31,7 @@ struct batch {
 	struct noderange_list names;
 	struct entry *entries; /* by the number of the name */
 	atomic_size_t taken, open, users;
+	bool lacks_threads;
 };
 
 static atomic_uint threads;
@@ -58,12 +60,23 @@ static void host_add(struct host *host, const union host_address *address)
 	host->at[place] = *address;
 }
 
+bool resolver_is_shortage(int error)
+{
+	return error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS;
+}
+
 static void host_look_up(struct host *host, const char *name, int flags)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = flags};
 	struct addrinfo *found;
+	int rc;
 
-	if (getaddrinfo(name, NULL, &hints, &found) != 0)
+	/* Without a descriptor, glibc may report an unknown name, and only errno has the cause. */
+	errno = 0;
+	rc = getaddrinfo(name, NULL, &hints, &found);
+	host->starved = rc != 0 && !host->n && (rc == EAI_MEMORY || resolver_is_shortage(errno));
+	host->late = host->starved;
+	if (rc != 0)
 		return;
 	for (const struct addrinfo *ai = found; ai; ai = ai->ai_next) {
 		union host_address address = {};
@@ -153,6 +166,7 @@ static void batch_run(struct batch *b, usec_t until)
 		if (pthread_create(&thread, NULL, batch_thread, b) == 0) {
 			pthread_detach(thread);
 		} else {
+			b->lacks_threads = true;
 			b->users--;
 			threads--;
 		}
@@ -193,7 +207,7 @@ void resolver_resolve(const char *const *names, size_t n, usec_t until, struct h
 		if (b->entries[numbers[i]].resolved)
 			ret[i] = b->entries[numbers[i]].host;
 		else
-			ret[i].late = true;
+			ret[i] = (struct host){.late = true, .starved = b->lacks_threads};
 	}
 	batch_release(b);
 }

@@ -21,7 +21,8 @@ union host_address {
 };
 
 struct host {
-	bool late; /* the time was over before the result */
+	bool late;    /* there was no result in time */
+	bool starved; /* it is late because this process lacks descriptors, threads or memory */
 	unsigned n;
 	union host_address
 		at[HOST_ADDRESSES_MAX]; /* the lowest ones in ascending order, IPv4 first */
@@ -29,5 +30,7 @@ struct host {
 
 /* Fills ret[i] for names[i], which may be an address. Earlier names are looked up first. until: a time of clock_boot(). */
 void resolver_resolve(const char *const *names, size_t n, usec_t until, struct host *ret);
+/* True: the errno means a lack of descriptors or memory, and says nothing about the network. */
+bool resolver_is_shortage(int error);
 
 #endif
