@@ -98,6 +98,8 @@ static bool prober_is_busy(const struct prober *p)
 
 /* ---- the record ---- */
 
+static void prober_write(struct prober *p);
+
 static void prober_on_written(const struct etcd_result *result, void *arg)
 {
 	struct prober *p = arg;
@@ -105,6 +107,7 @@ static void prober_on_written(const struct etcd_result *result, void *arg)
 	p->call = NULL;
 	if (result->outcome == ETCD_OK) {
 		p->written = result->reply->header.revision;
+		prober_write(p); /* the value may have changed meanwhile */
 		return;
 	}
 	p->write_at = prober_now(p) + WRITE_RETRY;
@@ -364,8 +367,6 @@ static void prober_on_collected(struct prober *p, struct networks *networks)
 		prober_skip_round(p);
 		return;
 	}
-	if (p->starting && !p->has_value)
-		prober_publish(p, reach_record_encode(&(struct reach_record){.probing = true}));
 	p->division = xmalloc(sizeof(*p->division));
 	p->division->networks = networks;
 	worker_submit(p->worker, division_run, p->division, division_free, prober_on_divided, p);
@@ -469,8 +470,14 @@ static void prober_on_timer(void *arg)
 		prober_rest(p);
 		return;
 	}
-	if (!p->networks && prober_read_own(p, &record))
-		p->starting &= record.probing;
+	/* Without a record this member counts as working, so that comes before the database is read. */
+	if (p->starting && !p->has_value) {
+		if (prober_read_own(p, &record))
+			p->starting = record.probing;
+		else
+			prober_publish(
+				p, reach_record_encode(&(struct reach_record){.probing = true}));
+	}
 	if (!prober_collect(p, replica_db(member_replica(p->member))))
 		prober_begin_round(p);
 }
