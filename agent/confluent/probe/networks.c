@@ -305,7 +305,7 @@ void networks_inherit(
 {
 	for (struct network *network = all->at; network < all->at + all->n; network++) {
 		const struct network *before = network_find_former(network, former);
-		uint32_t example;
+		uint32_t example, reported;
 
 		network->verdict = before ? before->verdict : *fresh;
 		if (!before)
@@ -313,8 +313,11 @@ void networks_inherit(
 		network->returned_at = before->returned_at;
 		network->verdict.own = renumber(all, network, before, before->verdict.own);
 		network->verdict.witness = renumber(all, network, before, before->verdict.witness);
-		if (before->offered && network->verdict.own != REACH_NO_BMC)
-			network->offered = network->bmcs[network->verdict.own];
+		reported = renumber(all, network, before, before->reported);
+		if (reported != REACH_NO_BMC) {
+			network->report = before->report;
+			network->reported = reported;
+		}
 		if (!before->example)
 			continue;
 		example = renumber(all, network, before, before->example->number);

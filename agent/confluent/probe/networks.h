@@ -39,7 +39,9 @@ struct network {
 	/* The last witness; NULL: there has been none. */
 	const struct bmc *example;
 	char example_member[NAME_MAX_LEN + 1];
-	const struct bmc *offered; /* as a witness to other members; NULL: none */
+	/* What other members are told about the last round, and the BMC that it names. */
+	enum reach_report report;
+	uint32_t reported;
 };
 
 struct networks {

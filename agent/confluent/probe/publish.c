@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "noderange/noderange.h"
 #include "probe/networks.h"
 #include "record/reach_record.h"
 
@@ -14,7 +15,7 @@ static enum reach_state network_state(const struct network *network, enum publis
 	const struct reach_verdict *verdict = &network->verdict;
 
 	if (scope == PUBLISH_VERDICTS || verdict->state >= REACH_LOST)
-		return verdict->state;
+		return reach_verdict_state(verdict);
 	return verdict->evidence == REACH_CONTESTED ? REACH_LOST : REACH_OK;
 }
 
@@ -32,13 +33,11 @@ static const char *network_name(const struct network *network, const struct netw
 /* The caller frees the result. */
 static char *network_list_nodes(const struct network *network)
 {
-	CLEANUP(buf_done) struct buf names = BUF_INIT(REACH_RECORD_MAX / 2);
+	CLEANUP(freep) const char **names = xcalloc(network->n, sizeof(*names));
 
-	for (uint32_t i = 0; i < network->n; i++) {
-		if (buf_printf(&names, "%s%s", i ? "," : "", network->bmcs[i]->node) < 0)
-			break;
-	}
-	return buf_take(&names);
+	for (uint32_t i = 0; i < network->n; i++)
+		names[i] = network->bmcs[i]->node;
+	return noderange_fold(names, network->n);
 }
 
 char *publish_encode(const struct networks *all, enum publish_scope scope, usec_t epoch)
@@ -49,15 +48,18 @@ char *publish_encode(const struct networks *all, enum publish_scope scope, usec_
 	record.networks = xcalloc(all->n + 1, sizeof(*record.networks));
 	for (const struct network *network = all->at; network < all->at + all->n; network++) {
 		const enum reach_state state = network_state(network, scope);
+		const usec_t since =
+			state == REACH_HELD ? network->verdict.held_since : network->verdict.since;
 
 		record.probing |= state == REACH_PROBING;
-		if (state < REACH_DOUBTED)
+		if (state < REACH_HELD)
 			continue;
 		record.networks[record.n++] = (struct reach_network){
 			.network = network_name(network, all),
 			.state = state,
-			.since = usec_max(epoch + network->verdict.since, 0),
+			.since = usec_max(epoch + since, 0),
 			.nodes = network_list_nodes(network),
+			.count = network->n,
 			.node = network->example->node,
 			.witness = network->example_member,
 			.host = network->example->endpoint.host,

@@ -19,10 +19,17 @@
 #include "probe/networks.h"
 #include "probe/probe.h"
 
-/* How many other candidates are asked about one network. */
+/* How many other candidates are asked about one network, unless all are. */
 #define PEERS	    3
 #define ASK_TIMEOUT (2 * USEC_PER_SEC)
 #define ANSWER_MAX  ((size_t)1 << 20)
+
+static const char *const report_names[] = {
+	[REACH_REPORT_UNSURE] = "unsure",
+	[REACH_REPORT_ANSWERED] = "answered",
+	[REACH_REPORT_CACHED] = "cached",
+	[REACH_REPORT_UNRESOLVED] = "unresolved",
+};
 
 /* Belongs to the worker's job, which may outlive the round. */
 struct batch {
@@ -36,7 +43,6 @@ struct trial {
 	size_t n;
 	struct reach_round facts;
 	const char *witness_member; /* belongs to the fanout; NULL: there is no witness */
-	bool unsent;
 };
 
 struct round {
@@ -45,6 +51,7 @@ struct round {
 	struct batch *batch;
 	struct worker_job *job;
 	struct fanout *fanout;
+	struct bitset probing, asked, replied; /* other members */
 	bool found_stray;
 };
 
@@ -72,7 +79,6 @@ static void network_decide(
 	enum log_level level = LOG_LEVEL_DEBUG;
 	const char *why;
 
-	facts.compared &= !trial->unsent;
 	facts.has_nodes = before.state != REACH_DUE && trial->witness_member &&
 			  network_has_own_nodes(network, config->member);
 	facts.delay = config->rt->conf->hardware.delay;
@@ -92,27 +98,13 @@ static void network_decide(
 			network->bmcs[0]->node, why);
 }
 
-static void round_decide(void *arg)
-{
-	const struct round *r = arg;
-
-	for (size_t i = 0; i < r->config.networks->n; i++)
-		network_decide(&r->config.networks->at[i], &r->trials[i], &r->config);
-	r->config.done(r->config.arg);
-}
-
 /* ---- asking the other candidates ---- */
 
 /* The former witness and its member are preferred, because the record is written again for others. */
-static void round_take_witness(struct round *r, const char *node, const char *member)
+static void trial_take_witness(struct trial *trial, const struct bmc *bmc, const char *member)
 {
-	const struct bmc *bmc = networks_find(r->config.networks, node);
-	struct trial *trial;
 	bool is_better;
 
-	if (!bmc)
-		return;
-	trial = &r->trials[bmc->network - r->config.networks->at];
 	if (bmc->number == trial->facts.witness)
 		is_better = text_eq(member, bmc->network->example_member);
 	else
@@ -120,28 +112,60 @@ static void round_take_witness(struct round *r, const char *node, const char *me
 	if (!is_better || trial->facts.answered != REACH_NO_BMC)
 		return;
 	trial->facts.witness = bmc->number;
-	trial->facts.compared = true;
 	trial->witness_member = member;
+}
+
+static enum reach_report report_parse(const char *text)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(report_names); i++) {
+		if (text_eq(text, report_names[i]))
+			return (enum reach_report)i;
+	}
+	return REACH_REPORT_UNSURE;
 }
 
 static void round_on_answer(int rc, const char *why, const struct buf *answer, void *arg)
 {
 	struct fanout_question *q = arg;
 	struct round *r = q->arg;
-	const struct networks *all = r->config.networks;
-	const uint32_t member = networks_find_member(all, q->member);
-	CLEANUP(json_freep) json *nodes = NULL;
+	struct networks *all = r->config.networks;
+	CLEANUP(json_freep) json *reports = NULL;
 	const json *it;
 
-	if (rc == 0 && json_parse(buf_cstr(answer), answer->len, &nodes, NULL) == 0) {
-		for (size_t i = 0; i < all->n; i++)
-			r->trials[i].facts.compared |= bitset_has(all->at[i].members, member);
-		json_foreach (it, nodes) {
-			if (json_text(it))
-				round_take_witness(r, json_text(it), q->member);
-		}
+	if (rc == 0)
+		rc = json_parse(buf_cstr(answer), answer->len, &reports, NULL);
+	if (rc == 0)
+		bitset_add(&r->replied, networks_find_member(all, q->member));
+	json_foreach (it, reports) {
+		const struct bmc *bmc = json_name(it) ? networks_find(all, json_name(it)) : NULL;
+		struct trial *trial = bmc ? &r->trials[bmc->network - all->at] : NULL;
+
+		if (trial && reach_round_hear(&trial->facts, report_parse(json_text(it))))
+			trial_take_witness(trial, bmc, q->member);
 	}
-	fanout_end(q, rc, why);
+	fanout_end(q, rc, why ? why : "the answer is invalid");
+}
+
+/* Notes the candidates that have not replied. A few may speak for all only where darkness changes no verdict. */
+static void round_on_asked(void *arg)
+{
+	struct round *r = arg;
+	const struct networks *all = r->config.networks;
+	uint32_t member;
+
+	for (size_t i = 0; i < all->n; i++) {
+		struct network *network = &all->at[i];
+		const struct bitset *needed =
+			network->verdict.state == REACH_OK ? &r->asked : &r->probing;
+
+		bitset_foreach (member, needed) {
+			if (bitset_has(network->members, member) &&
+				!bitset_has(&r->replied, member))
+				reach_round_hear(&r->trials[i].facts, REACH_REPORT_UNSURE);
+		}
+		network_decide(network, &r->trials[i], &r->config);
+	}
+	r->config.done(r->config.arg);
 }
 
 /* A record ends with its member's lease. */
@@ -157,13 +181,12 @@ static void round_find_probing(const struct round *r, struct bitset *ret)
 	}
 }
 
-/* Adds the members to ask about a silent network: the one that had the witness, and some from `first` on. All are asked after a boot,
- * when one round decides, and about a lost network that seems to have gone dark. False: no other candidate probes. */
+/* Adds the members to ask about a silent network: the one that had the witness, and all or some from `first` on.
+ * False: no other candidate probes. */
 static bool network_choose_peers(const struct network *network, const struct networks *all,
 	const struct bitset *probing, uint32_t first, struct bitset *chosen)
 {
-	const struct reach_verdict *verdict = &network->verdict;
-	const bool asks_all = verdict->state != REACH_OK && verdict->evidence != REACH_CONTESTED;
+	const bool asks_all = reach_verdict_asks_all(&network->verdict);
 	unsigned n = 0;
 
 	for (uint32_t i = 0; i < all->n_members; i++) {
@@ -183,28 +206,26 @@ static void round_ask(struct round *r)
 	const struct networks *all = r->config.networks;
 	const uint32_t first = random_u64() % all->n_members;
 	CLEANUP(json_freep) json *subject = json_new_object();
-	CLEANUP(bitset_done) struct bitset probing = BITSET_INIT;
-	CLEANUP(bitset_done) struct bitset chosen = BITSET_INIT;
 	uint32_t member;
 
-	round_find_probing(r, &probing);
+	round_find_probing(r, &r->probing);
 	for (size_t i = 0; i < all->n; i++) {
 		struct reach_round *facts = &r->trials[i].facts;
 
 		/* With nobody to ask, a loss stays a fact, and any other silence is darkness. */
 		if (facts->answered == REACH_NO_BMC &&
-			!network_choose_peers(&all->at[i], all, &probing, first, &chosen))
-			facts->compared = all->at[i].verdict.state < REACH_LOST;
+			!network_choose_peers(&all->at[i], all, &r->probing, first, &r->asked))
+			facts->incomplete = all->at[i].verdict.state >= REACH_LOST;
 	}
 	r->fanout = fanout_new(&(struct fanout_config){
 		.loop = r->config.rt->loop,
 		.channel = r->config.channel,
 		.timeout = ASK_TIMEOUT,
-		.done = round_decide,
+		.done = round_on_asked,
 		.arg = r,
 	});
 	json_set_str(subject, "service", SERVICE_PROBES);
-	bitset_foreach (member, &chosen)
+	bitset_foreach (member, &r->asked)
 		fanout_ask(fanout_add(r->fanout, all->members[member], r), subject, ANSWER_MAX,
 			round_on_answer);
 }
@@ -212,14 +233,16 @@ static void round_ask(struct round *r)
 void round_answer(const struct networks *all, struct link_stream *stream)
 {
 	CLEANUP(buf_done) struct buf text = BUF_INIT(ANSWER_MAX);
-	CLEANUP(json_freep) json *nodes = json_new_array();
+	CLEANUP(json_freep) json *reports = json_new_object();
 	bool sent;
 
 	for (const struct network *network = all->at; network < all->at + all->n; network++) {
-		if (network->offered)
-			json_add_str(nodes, network->offered->node);
+		if (network->report != REACH_REPORT_SILENT)
+			json_set_str(reports, network->bmcs[network->reported]->node,
+				report_names[network->report]);
 	}
-	sent = json_print(nodes, &text) == 0 && link_stream_send(stream, text.data, text.len) == 0;
+	sent = json_print(reports, &text) == 0 &&
+	       link_stream_send(stream, text.data, text.len) == 0;
 	link_stream_finish(stream, sent ? NULL : "the answer is too long");
 }
 
@@ -244,7 +267,7 @@ static void batch_free(void *data)
 }
 
 static void round_take_result(
-	struct round *r, struct trial *trial, struct bmc *bmc, const struct probe *probe)
+	struct round *r, struct reach_round *facts, struct bmc *bmc, const struct probe *probe)
 {
 	char subnet[BMC_SUBNET_MAX];
 
@@ -253,13 +276,16 @@ static void round_take_result(
 		bmc_subnet(&bmc->endpoint, &bmc->addresses, BMC_NARROW, subnet);
 		r->found_stray |= !text_eq(subnet, bmc->network->subnet);
 	}
-	trial->unsent |= probe->result == PROBE_UNSENT;
-	if (probe->result != PROBE_ANSWERED || trial->facts.answered != REACH_NO_BMC)
+	if (facts->answered != REACH_NO_BMC)
 		return;
-	trial->facts.answered = bmc->number;
-	/* If the name service hangs for all, this member's confluent is no better off than that of the one that asks. */
-	if (!probe->addresses.late)
-		bmc->network->offered = bmc;
+	facts->unsent |= probe->result == PROBE_UNSENT;
+	if (probe->result == PROBE_ANSWERED) {
+		facts->answered = bmc->number;
+		facts->late = probe->addresses.late;
+	} else if (!probe->addresses.n) {
+		facts->unresolved = true;
+		facts->late |= probe->addresses.late;
+	}
 }
 
 static void round_on_probed(int rc, const char *why UNUSED, void *arg)
@@ -272,10 +298,14 @@ static void round_on_probed(int rc, const char *why UNUSED, void *arg)
 		struct network *network = &r->config.networks->at[i];
 		struct trial *trial = &r->trials[i];
 
-		network->offered = NULL;
-		trial->unsent = rc < 0;
+		trial->facts.unsent = rc < 0;
 		for (size_t k = 0; k < trial->n; k++)
-			round_take_result(r, trial, network->bmcs[trial->sample[k].bmc], probe++);
+			round_take_result(
+				r, &trial->facts, network->bmcs[trial->sample[k].bmc], probe++);
+		network->report = reach_verdict_report(&network->verdict, &trial->facts);
+		network->reported = trial->facts.answered;
+		if (network->reported == REACH_NO_BMC)
+			network->reported = trial->sample[0].bmc;
 	}
 	r->config.probed(r->config.arg);
 	round_ask(r);
@@ -320,6 +350,9 @@ void round_free(struct round *r)
 		return;
 	worker_forget(r->job);
 	fanout_free(r->fanout);
+	bitset_done(&r->probing);
+	bitset_done(&r->asked);
+	bitset_done(&r->replied);
 	free(r->trials);
 	free(r);
 }

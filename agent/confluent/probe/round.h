@@ -3,9 +3,10 @@
  * of those that were silent, and updates the verdicts (core/reach_verdict.h).
  *
  *     {"service":"probes"}
- *     ["n17","n53"]
+ *     {"n17":"answered","n53":"unsure"}
  *
- * The answer has one node for each network that has answered that member in its last round. A member without such a round refuses.
+ * The answer has a node and an enum reach_report for each network, except those that were silent in that member's last round. A
+ * member without such a round refuses.
  */
 #ifndef PROBE_ROUND_H
 #define PROBE_ROUND_H
@@ -27,7 +28,7 @@ struct round_config {
 	struct channel *channel;
 	struct worker *worker;
 	struct networks *networks;
-	loop_fn *probed; /* the networks' `offered` has been renewed */
+	loop_fn *probed; /* the networks' `report` has been renewed */
 	loop_fn *done;	 /* called once, from the loop; it may free the round */
 	void *arg;
 };

@@ -9,6 +9,7 @@ enum reach_state {
 	REACH_UNKNOWN, /* the member does not probe */
 	REACH_PROBING, /* it has just started, and has no result yet */
 	REACH_OK,      /* the network answers it, or answers no candidate */
+	REACH_HELD, /* the same, but it has given up its nodes there lately, and they are not to return yet */
 	REACH_DOUBTED, /* the network has answered only others, but not for long enough to be sure */
 	REACH_LOST,    /* the network is out of its reach */
 	REACH_DUE,     /* the same, and its nodes there are to move now */

@@ -7,9 +7,11 @@
 
 /* Rounds that `collective check` has hurried count as one. */
 #define ROUND_MIN (REACH_ROUND * 3 / 4)
-/* A member that can't come to a result must not hold up its site. */
+/* A member must not hold up its site if nothing has spoken against it for so long. */
 #define PROBING_MAX (60 * USEC_PER_SEC)
 #define LOST_ROUNDS 4
+/* For so many rounds without a witness, all candidates are asked for one. */
+#define SEARCH_ROUNDS 3
 /* For the other BMCs of a sample, which only have to show that the first one is an exception. */
 #define FEW_TRIES 2
 
@@ -46,12 +48,12 @@ static const struct rule {
 
 struct reach_verdict reach_verdict_begin(enum reach_state state, usec_t since, usec_t now)
 {
-	assert(state != REACH_UNKNOWN);
+	assert(state != REACH_UNKNOWN && state != REACH_HELD);
 	return (struct reach_verdict){
 		.state = state,
 		.evidence = REACH_UNCOMPARED,
 		.since = since,
-		.begun = now,
+		.suspected_at = now,
 		.own = REACH_NO_BMC,
 		.witness = REACH_NO_BMC,
 	};
@@ -88,15 +90,60 @@ size_t reach_verdict_sample(struct reach_verdict *v, uint32_t n, struct reach_tr
 	return chosen;
 }
 
+enum reach_report reach_verdict_report(
+	const struct reach_verdict *v, const struct reach_round *round)
+{
+	if (round->answered != REACH_NO_BMC)
+		return round->late ? REACH_REPORT_CACHED : REACH_REPORT_ANSWERED;
+	/* The first silent round has probed only the BMC that all members rely on, and that one may be rebooting. */
+	if (round->unsent || v->evidence == REACH_ANSWERED)
+		return REACH_REPORT_UNSURE;
+	return round->late ? REACH_REPORT_UNRESOLVED : REACH_REPORT_SILENT;
+}
+
+static bool verdict_has_witness(const struct reach_verdict *v)
+{
+	return v->evidence == REACH_CONTESTED || v->evidence == REACH_WITNESSED;
+}
+
+bool reach_verdict_asks_all(const struct reach_verdict *v)
+{
+	if (verdict_has_witness(v))
+		return false;
+	return v->state != REACH_OK || v->evidence == REACH_ANSWERED || v->rounds < SEARCH_ROUNDS;
+}
+
+bool reach_round_hear(struct reach_round *round, enum reach_report report)
+{
+	switch (report) {
+	case REACH_REPORT_ANSWERED:
+		return true;
+	case REACH_REPORT_CACHED:
+		/* If the name service hangs for all, the other member's confluent is no better off. */
+		round->incomplete |= round->unresolved;
+		return !round->unresolved;
+	case REACH_REPORT_UNRESOLVED:
+		/* A name that nobody can resolve is as good as a dark rack. */
+		round->incomplete |= !round->unresolved;
+		break;
+	case REACH_REPORT_UNSURE:
+		round->incomplete = true;
+		break;
+	case REACH_REPORT_SILENT:
+		break;
+	}
+	return false;
+}
+
 static enum reach_evidence round_evidence(
 	const struct reach_verdict *v, const struct reach_round *round)
 {
 	if (round->answered != REACH_NO_BMC)
 		return REACH_ANSWERED;
-	if (!round->compared)
+	if (round->unsent)
 		return REACH_UNCOMPARED;
 	if (round->witness == REACH_NO_BMC)
-		return REACH_DARK;
+		return round->incomplete ? REACH_UNCOMPARED : REACH_DARK;
 	return round->witness == v->witness ? REACH_CONTESTED : REACH_WITNESSED;
 }
 
@@ -115,10 +162,13 @@ static void verdict_note(struct reach_verdict *v, const struct reach_round *roun
 		v->since = now;
 	if (evidence == REACH_ANSWERED)
 		v->own = round->answered;
-	if (evidence == REACH_CONTESTED || evidence == REACH_WITNESSED)
+	v->witness = REACH_NO_BMC;
+	if (verdict_has_witness(v)) {
 		v->witness = round->witness;
-	else
-		v->witness = REACH_NO_BMC;
+		v->suspected_at = now;
+	}
+	if (now - v->held_since >= round->hold_down)
+		v->held_since = 0;
 }
 
 static bool rule_fits(const struct rule *rule, const struct reach_verdict *v,
@@ -128,9 +178,9 @@ static bool rule_fits(const struct rule *rule, const struct reach_verdict *v,
 		v->rounds < rule->rounds)
 		return false;
 	if (rule->condition == AFTER_DELAY)
-		return now >= v->since + round->delay && now >= v->held_until;
+		return now >= v->since + round->delay && !v->held_since;
 	if (rule->condition == AFTER_PROBING_MAX)
-		return now >= v->begun + PROBING_MAX;
+		return now >= v->suspected_at + PROBING_MAX;
 	return true;
 }
 
@@ -143,12 +193,17 @@ const char *reach_verdict_decide(
 	for (const struct rule *rule = rules; rule < rules + ARRAY_SIZE(rules); rule++) {
 		if (rule->to == v->state || !rule_fits(rule, v, round, now))
 			continue;
-		if (v->gave_up)
-			v->held_until = now + round->hold_down;
+		if (v->gave_up && round->hold_down)
+			v->held_since = now;
 		v->gave_up = rule->to == REACH_DUE && round->has_nodes;
 		v->state = rule->to;
 		why = rule->why;
 	}
 	assert(v->evidence != REACH_ANSWERED || v->state == REACH_OK);
 	return why;
+}
+
+enum reach_state reach_verdict_state(const struct reach_verdict *v)
+{
+	return v->state == REACH_OK && v->held_since ? REACH_HELD : v->state;
 }

@@ -5,10 +5,11 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "copy/replica.h"
 #include "model/db.h"
 #include "model/keys.h"
+#include "noderange/noderange.h"
+#include "noderange/noderange_list.h"
 
 struct reach_member {
 	bool has_record;
@@ -22,6 +23,12 @@ struct bmc_reach {
 	size_t nodes; /* all their numbers are below this */
 };
 
+/* Members that have lost the same network list the same noderange, which is evaluated only once. */
+struct ranges {
+	struct noderange_list texts;
+	struct bitset *nodes; /* by the number of the text */
+};
+
 bool bmc_reach_read(const struct replica *replica, const char *member, struct reach_record *ret)
 {
 	CLEANUP(freep) char *key = xasprintf(KEY_REACH "%s", member);
@@ -31,18 +38,54 @@ bool bmc_reach_read(const struct replica *replica, const char *member, struct re
 	return kv && reach_record_decode(ret, kv->value, kv->value_len);
 }
 
-static void bmc_reach_index_nodes(struct reach_member *member, const struct db *db, size_t nodes)
+/* A record may list a node that has just been deleted. */
+static bool ignore_missing(const void *arg UNUSED, const char *name UNUSED)
+{
+	return true;
+}
+
+/* Returns the nodes of the entry, valid until the next call. NULL: it is invalid. */
+static const struct bitset *ranges_evaluate(
+	struct ranges *ranges, const struct db *db, const struct reach_network *network)
+{
+	struct noderange_source source = db_noderange_source(db);
+	const size_t known = ranges->texts.n;
+	struct err err;
+	uint32_t i;
+
+	if (noderange_list_add(&ranges->texts, network->nodes, strlen(network->nodes), &i) < 0)
+		return NULL;
+	if (i < known)
+		return &ranges->nodes[i];
+	ranges->nodes = xgrow(ranges->nodes, known, sizeof(*ranges->nodes));
+	ranges->nodes[i] = (struct bitset){};
+	source.missing = ignore_missing;
+	if (noderange_evaluate(&source, network->nodes, &ranges->nodes[i], &err) < 0)
+		return NULL;
+	return &ranges->nodes[i];
+}
+
+static void ranges_done(struct ranges *ranges)
+{
+	for (size_t i = 0; i < ranges->texts.n; i++)
+		bitset_done(&ranges->nodes[i]);
+	free(ranges->nodes);
+	noderange_list_done(&ranges->texts);
+}
+
+static void bmc_reach_index_nodes(
+	struct reach_member *member, struct ranges *ranges, const struct db *db, size_t nodes)
 {
 	member->entries = xcalloc(nodes + 1, sizeof(*member->entries));
 	for (uint32_t i = 0; i < member->record.n; i++) {
-		CLEANUP(freep) char *names = xstrdup(member->record.networks[i].nodes);
-		char *rest = names;
+		const struct bitset *listed =
+			ranges_evaluate(ranges, db, &member->record.networks[i]);
 		uint32_t node;
 
-		for (const char *name; (name = text_take_word(&rest, ","));) {
-			if (db_node_find(db, name, &node))
-				member->entries[node] = i + 1;
-		}
+		if (!listed)
+			continue;
+		bitset_foreach (node, listed)
+			member->entries[node] = i + 1;
 	}
 }
 
@@ -50,6 +93,7 @@ struct bmc_reach *bmc_reach_new(const struct replica *replica, const char *const
 {
 	const struct db *db = replica_db(replica);
 	struct bmc_reach *reach = xcalloc(1, sizeof(*reach));
+	CLEANUP(ranges_done) struct ranges ranges = {};
 
 	reach->members = xcalloc(n + 1, sizeof(*reach->members));
 	reach->n = n;
@@ -59,7 +103,7 @@ struct bmc_reach *bmc_reach_new(const struct replica *replica, const char *const
 
 		member->has_record = bmc_reach_read(replica, members[i], &member->record);
 		if (member->record.n)
-			bmc_reach_index_nodes(member, db, reach->nodes);
+			bmc_reach_index_nodes(member, &ranges, db, reach->nodes);
 	}
 	return reach;
 }

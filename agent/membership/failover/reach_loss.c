@@ -11,15 +11,6 @@
 /* So many networks are named, with at most 50 bytes each. */
 constexpr size_t NAMED = 3;
 
-static size_t count_names(const char *names)
-{
-	size_t n = *names != '\0';
-
-	for (; (names = strchr(names, ',')); names++)
-		n++;
-	return n;
-}
-
 static bool is_among(const char *const *names, size_t n, const char *name)
 {
 	for (size_t i = 0; i < n; i++) {
@@ -41,7 +32,7 @@ struct reach_loss reach_loss_of(const struct reach_record *record)
 
 		if (network->state < REACH_LOST)
 			continue;
-		loss.nodes += count_names(network->nodes);
+		loss.nodes += (size_t)network->count;
 		if (!loss.node)
 			loss.node = network->node;
 		if (n > NAMED || is_among(named, n, network->network))

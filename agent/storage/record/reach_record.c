@@ -12,12 +12,14 @@
 /* What a record needs beside its entries, and more. */
 #define OVERHEAD 64
 
-static const char *const state_names[] = {
-	[REACH_DOUBTED] = "doubted", [REACH_LOST] = "lost", [REACH_DUE] = "due"};
+static const char *const state_names[] = {[REACH_HELD] = "held",
+	[REACH_DOUBTED] = "doubted",
+	[REACH_LOST] = "lost",
+	[REACH_DUE] = "due"};
 
 static int state_read(const json *object, const char *name, void *value, struct err *err)
 {
-	for (enum reach_state state = REACH_DOUBTED; state <= REACH_DUE; state++) {
+	for (enum reach_state state = REACH_HELD; state <= REACH_DUE; state++) {
 		if (text_eq(json_text(json_get(object, name)), state_names[state])) {
 			*(enum reach_state *)value = state;
 			return 0;
@@ -30,7 +32,7 @@ static void state_write(json *object, const char *name, const void *value)
 {
 	const enum reach_state state = *(const enum reach_state *)value;
 
-	assert(state >= REACH_DOUBTED);
+	assert(state >= REACH_HELD);
 	json_set_str(object, name, state_names[state]);
 }
 
@@ -40,6 +42,7 @@ static const struct field network_fields[] = {
 		state_write),
 	FIELD(struct reach_network, since, "since", FIELD_SECONDS, FIELD_REQUIRED),
 	FIELD(struct reach_network, nodes, "nodes", FIELD_POINTER, FIELD_REQUIRED),
+	FIELD(struct reach_network, count, "count", FIELD_COUNT, FIELD_REQUIRED),
 	FIELD(struct reach_network, node, "node", FIELD_POINTER, FIELD_REQUIRED),
 	FIELD(struct reach_network, host, "host", FIELD_POINTER, FIELD_REQUIRED),
 	FIELD(struct reach_network, port, "port", FIELD_PORT, FIELD_REQUIRED),

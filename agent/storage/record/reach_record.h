@@ -7,6 +7,7 @@
 #define RECORD_REACH_RECORD_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/usec.h"
 #include "core/reach_state.h"
@@ -17,9 +18,10 @@
 
 struct reach_network {
 	const char *network;	/* "10.1.3.0/24"; several entries may have the same */
-	enum reach_state state; /* REACH_DOUBTED, REACH_LOST or REACH_DUE */
-	usec_t since;		/* of the first round without an answer, on the wall clock */
-	const char *nodes;	/* names with commas, whichever member manages them */
+	enum reach_state state; /* REACH_HELD or a later one */
+	usec_t since; /* of the first round without an answer, or of the hold-down; on the wall clock */
+	const char *nodes; /* a noderange, whichever member manages them */
+	int64_t count;	   /* of these */
 	/* An example: the BMC of this node answers the member `witness`. */
 	const char *node, *witness;
 	const char *host; /* a name or an address, without brackets */

@@ -28,7 +28,7 @@ def wait_record(site, member, wanted, deadline=90):
 
 
 def losses(site, member):
-    return [(row["network"], row["state"], sorted(row["nodes"].split(",")))
+    return [(row["network"], row["state"], row["nodes"])
             for row in (record(site, member) or HEALTHY)["networks"]]
 
 
@@ -61,6 +61,8 @@ def test_check_probes_at_once_from_all_members(racks):
     assert result == "failed" and len(texts) == 1, texts
     assert texts[0].startswith(f"mgt2 can't reach the BMCs in {bmcs.subnet('mgt2', 1)}.0/24") and "r1n2" in texts[0]
     assert record(site, mgt1) == HEALTHY
+    # mgt2 has said that it probes before it could know that there were no nodes yet.
+    assert json.loads(site.etcd.history(site.key("reach/mgt2"), 1)[0][2].value) == {"probing": True, "networks": []}
 
 
 @pytest.mark.takes(150)
@@ -70,7 +72,7 @@ def test_the_record_changes_only_with_the_verdict_and_outlasts_a_restart(racks):
         wait_record(site, member, HEALTHY)
     begun = site.etcd.revision() + 1
     bmcs.cut.add(("mgt2", 2))
-    due = [(f"{bmcs.subnet('mgt2', 2)}.0/24", "due", ["r2n1", "r2n2"])]
+    due = [(f"{bmcs.subnet('mgt2', 2)}.0/24", "due", "r2n[1:2]")]
     wait_until(lambda: losses(site, mgt2) == due, "mgt2 to give up the rack", deadline=65, every=0.2)
     mgt2.restart()
     sent = bmcs.packets["mgt2", "r3n1"]

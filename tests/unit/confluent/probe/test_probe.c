@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include "base/mem.h"
@@ -198,7 +199,7 @@ static void assert_record(const struct networks *all, const char *network, const
 
 START_TEST(a_loss_is_named_narrowly_beside_a_network_that_answers)
 {
-	const char *rest = "\"nodes\":\"b1\",\"node\":\"b1\",\"host\":\"10.1.3.65\"";
+	const char *rest = "\"nodes\":\"b1\",\"count\":1,\"node\":\"b1\",\"host\":\"10.1.3.65\"";
 	struct networks *all = divide(NULL);
 
 	lose(all, "b1");
@@ -217,8 +218,20 @@ START_TEST(a_verdict_outlasts_other_candidates_and_its_witness_but_not_another_s
 	set("a2", DB_CANDIDATES, "mgt[1:3]");
 	set("a1", "hardwaremanagement.manager", "10.1.4.1");
 	all = divide(all);
-	assert_record(all, "10.1.3.0/24", "\"nodes\":\"a2\",\"node\":\"a2\",\"host\":\"10.1.3.2\"");
+	assert_record(all, "10.1.3.0/24",
+		"\"nodes\":\"a2\",\"count\":1,\"node\":\"a2\",\"host\":\"10.1.3.2\"");
 	ck_assert_uint_eq(network_of(all, "a2")->verdict.witness, REACH_NO_BMC);
+	networks_free(all);
+}
+END_TEST
+
+START_TEST(the_nodes_are_listed_as_a_noderange)
+{
+	struct networks *all = divide(NULL);
+
+	lose(all, "a1");
+	assert_record(all, "10.1.3.0/24",
+		"\"nodes\":\"a[1:2]\",\"count\":2,\"node\":\"a1\",\"host\":\"10.1.3.1\"");
 	networks_free(all);
 }
 END_TEST
@@ -233,8 +246,8 @@ START_TEST(a_restart_goes_on_with_the_record)
 	value = publish_encode(before, PUBLISH_VERDICTS, S(1000));
 	ck_assert(reach_record_decode(&record, value, strlen(value)));
 	publish_resume(after, &record, S(1000), S(400));
-	assert_record(
-		after, "10.1.3.0/24", "\"nodes\":\"b1\",\"node\":\"b1\",\"host\":\"10.1.3.65\"");
+	assert_record(after, "10.1.3.0/24",
+		"\"nodes\":\"b1\",\"count\":1,\"node\":\"b1\",\"host\":\"10.1.3.65\"");
 	networks_free(before);
 	networks_free(after);
 }
@@ -244,7 +257,7 @@ START_TEST(invalid_entries_of_a_record_are_skipped)
 {
 #define ENTRY(network, state)                                                                      \
 	"{\"network\":\"" network "\",\"state\":\"" state "\",\"since\":1,\"nodes\":\"n1\","       \
-	"\"node\":\"n1\",\"host\":\"h\",\"port\":1,\"witness\":\"mgt2\"}"
+	"\"count\":1,\"node\":\"n1\",\"host\":\"h\",\"port\":1,\"witness\":\"mgt2\"}"
 	static const char value[] = "{\"networks\":[7,{}," ENTRY("a", "later") "," ENTRY(
 		"\\u001b", "lost") "," ENTRY("c", "lost") "]}";
 	CLEANUP(reach_record_done) struct reach_record record = {};
@@ -319,6 +332,31 @@ START_TEST(only_an_answer_counts)
 }
 END_TEST
 
+/* The first probe has a known address, and the second one has none. */
+START_TEST(a_lookup_without_descriptors_proves_nothing)
+{
+	struct probe probes[2];
+	const int bmc = bind_bmc(&probes[0], "127.0.0.1", false), next = dup(bmc);
+	struct rlimit usual;
+
+	probes[0].endpoint.host = (char *)"localhost";
+	probes[1] = probes[0];
+	resolver_resolve(loopbacks, 1, 0, &probes[0].addresses);
+	close(next);
+	ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &usual), 0);
+	ck_assert_int_eq(
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)next, usual.rlim_max}), 0);
+	probes[1].is_witness = true; /* for more time on a busy machine */
+	probe_run(probes, ARRAY_SIZE(probes));
+	setrlimit(RLIMIT_NOFILE, &usual);
+	ck_assert_uint_eq(probes[0].addresses.n, 1);
+	ck_assert_int_eq(probes[0].result, PROBE_UNSENT);
+	ck_assert(probes[1].addresses.starved);
+	ck_assert_int_eq(probes[1].result, PROBE_UNSENT);
+	close(bmc);
+}
+END_TEST
+
 static Suite *probe_suite(void)
 {
 	Suite *suite = suite_create("probe");
@@ -333,9 +371,11 @@ static Suite *probe_suite(void)
 	tcase_add_test(tc, a_loss_is_named_narrowly_beside_a_network_that_answers);
 	tcase_add_test(
 		tc, a_verdict_outlasts_other_candidates_and_its_witness_but_not_another_subnet);
+	tcase_add_test(tc, the_nodes_are_listed_as_a_noderange);
 	tcase_add_test(tc, a_restart_goes_on_with_the_record);
 	tcase_add_test(tc, invalid_entries_of_a_record_are_skipped);
 	tcase_add_loop_test(tc, only_an_answer_counts, 0, ARRAY_SIZE(loopbacks));
+	tcase_add_test(tc, a_lookup_without_descriptors_proves_nothing);
 	suite_add_tcase(suite, tc);
 	return suite;
 }

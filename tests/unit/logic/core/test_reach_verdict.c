@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "base/macros.h"
 #include "core/prng.h"
 
 #include "tests/lib/suite.h"
@@ -24,6 +25,7 @@ struct server {
 	bool has_nodes;
 	bool in_round;
 	uint32_t answered, offered;
+	enum reach_report report;
 	usec_t begun_at, next_at, probed_at;
 	enum reach_state worst;
 	unsigned handovers, packets;
@@ -35,6 +37,7 @@ static struct {
 	uint32_t n;
 	bool dark, dead[BMCS];
 	unsigned loss; /* percent, in each direction */
+	bool late;     /* are all lookups */
 	bool hurried;  /* by `collective check` */
 	struct server at[MEMBERS];
 } site;
@@ -90,29 +93,30 @@ static void ask_others(const struct server *s, struct reach_round *round)
 	bool alone = true;
 
 	for (const struct server *other = site.at; other < site.at + MEMBERS; other++) {
+		const bool replies = other->probed_at && site.now - other->probed_at <= REACH_FRESH;
+
 		if (other == s || other->old)
 			continue;
 		alone = false;
-		if (!other->probed_at || site.now - other->probed_at > REACH_FRESH)
-			continue;
-		round->compared = true;
-		if (other->offered != REACH_NO_BMC &&
+		if (reach_round_hear(round, replies ? other->report : REACH_REPORT_UNSURE) &&
 			(round->witness == REACH_NO_BMC || other->offered == s->verdict.witness))
 			round->witness = other->offered;
 	}
-	round->compared |= alone && s->verdict.state < REACH_LOST;
+	round->incomplete |= alone && s->verdict.state >= REACH_LOST;
 }
 
 static void end_round(struct server *s)
 {
 	struct reach_round round = {.answered = s->answered,
 		.witness = REACH_NO_BMC,
+		.late = site.late && s->answered != REACH_NO_BMC,
 		.has_nodes = s->has_nodes,
 		.delay = site.delay,
 		.hold_down = site.hold_down};
 
 	s->in_round = false;
 	s->offered = s->answered;
+	s->report = reach_verdict_report(&s->verdict, &round);
 	s->probed_at = site.now;
 	s->next_at = s->begun_at + (site.hurried ? S(1) : between(S(15) / 2, S(17) / 2));
 	ask_others(s, &round);
@@ -124,7 +128,7 @@ static void end_round(struct server *s)
 static void hand_over(struct server *s)
 {
 	for (struct server *to = site.at; to < site.at + MEMBERS && s->has_nodes; to++) {
-		if (!to->old && to->verdict.state == REACH_OK) {
+		if (!to->old && reach_verdict_state(&to->verdict) == REACH_OK) {
 			s->has_nodes = false;
 			s->handovers++;
 			to->has_nodes = true;
@@ -185,6 +189,14 @@ static void assert_no_loss(unsigned seed)
 			s - site.at);
 }
 
+static void assert_boot_ends_in_a_loss(const struct server *s)
+{
+	for (const usec_t end = site.now + S(120);
+		s->verdict.state == REACH_PROBING && site.now < end;)
+		pass(TICK);
+	ck_assert_int_ge(s->verdict.state, REACH_LOST);
+}
+
 /* ---- a loss is found ---- */
 
 START_TEST(the_nodes_are_due_after_the_delay_and_within_a_minute_more)
@@ -238,10 +250,116 @@ START_TEST(a_member_that_boots_without_its_route_never_counts_as_working)
 		start(seed);
 		site.at[0].cut = true;
 		boot(&site.at[0]);
-		while (site.at[0].verdict.state == REACH_PROBING)
-			pass(TICK);
-		ck_assert_int_ge(site.at[0].verdict.state, REACH_LOST);
+		assert_boot_ends_in_a_loss(&site.at[0]);
 	}
+}
+END_TEST
+
+START_TEST(a_boot_waits_for_the_member_that_reaches_the_rack)
+{
+	for (unsigned seed = 0; seed < SEEDS; seed++) {
+		start(seed);
+		site.at[0].cut = site.at[1].cut = site.at[2].frozen = true;
+		pass(S(20));
+		boot(&site.at[0]);
+		pass(S(30));
+		site.at[2].frozen = false;
+		assert_boot_ends_in_a_loss(&site.at[0]);
+	}
+}
+END_TEST
+
+START_TEST(a_boot_is_not_fooled_when_the_bmc_that_all_probe_reboots)
+{
+	for (unsigned seed = 0; seed < SEEDS; seed++) {
+		start(3 * seed + 2);
+		site.dead[site.at[1].verdict.own] = true;
+		pass(between(0, S(12)));
+		site.at[0].cut = true;
+		boot(&site.at[0]);
+		assert_boot_ends_in_a_loss(&site.at[0]);
+	}
+}
+END_TEST
+
+START_TEST(a_boot_does_not_time_out_against_the_evidence)
+{
+	for (usec_t silence = S(20); silence < S(55); silence += S(1)) {
+		start(2);
+		site.at[0].cut = site.at[1].frozen = site.at[2].frozen = true;
+		pass(S(20));
+		boot(&site.at[0]);
+		pass(silence);
+		site.at[1].frozen = false;
+		assert_boot_ends_in_a_loss(&site.at[0]);
+	}
+}
+END_TEST
+
+START_TEST(a_dark_site_that_boots_is_ready_after_two_rounds)
+{
+	for (unsigned seed = 0; seed < SEEDS; seed++) {
+		build(seed);
+		site.dark = true;
+		pass(S(20));
+		for (const struct server *s = site.at; s < site.at + MEMBERS; s++)
+			ck_assert_int_eq(s->verdict.state, REACH_OK);
+	}
+}
+END_TEST
+
+START_TEST(a_slow_name_server_neither_hides_nor_ends_a_loss)
+{
+	start(2);
+	site.at[0].cut = site.late = true;
+	ck_assert_int_lt(pass_until(&site.at[0], REACH_DUE, S(600)), S(50));
+	ck_assert_int_eq(pass_until(&site.at[0], REACH_OK, S(600)), S(600));
+}
+END_TEST
+
+START_TEST(all_candidates_are_asked_in_the_first_silent_rounds)
+{
+	struct reach_verdict v = reach_verdict_begin(REACH_OK, 0, 0);
+	struct reach_round round = {.answered = 0, .witness = REACH_NO_BMC};
+	usec_t now = 0;
+
+	for (unsigned i = 0; i < 9; i++)
+		reach_verdict_decide(&v, &round, now += REACH_ROUND);
+	round.answered = REACH_NO_BMC;
+	for (unsigned i = 0; i < 9; i++) {
+		ck_assert_int_eq(reach_verdict_asks_all(&v), i < 3);
+		reach_verdict_decide(&v, &round, now += REACH_ROUND);
+	}
+}
+END_TEST
+
+/* The round of the only other candidate, and whether this member has no address. */
+static const struct {
+	struct reach_round other;
+	bool unresolved;
+	enum reach_evidence expected;
+} comparisons[] = {
+	{{.answered = 7}, false, REACH_WITNESSED},
+	{{.answered = 7}, true, REACH_WITNESSED},
+	{{.answered = 7, .late = true}, false, REACH_WITNESSED},
+	{{.answered = 7, .late = true}, true, REACH_UNCOMPARED},
+	{{.answered = REACH_NO_BMC, .late = true}, false, REACH_UNCOMPARED},
+	{{.answered = REACH_NO_BMC, .late = true}, true, REACH_DARK},
+	{{.answered = REACH_NO_BMC, .unsent = true}, false, REACH_UNCOMPARED},
+	{{.answered = REACH_NO_BMC}, false, REACH_DARK},
+};
+
+START_TEST(what_another_member_could_not_probe_is_not_dark)
+{
+	struct reach_verdict v = reach_verdict_begin(REACH_OK, 0, 0);
+	struct reach_round round = {.answered = REACH_NO_BMC,
+		.witness = REACH_NO_BMC,
+		.unresolved = comparisons[_i].unresolved};
+
+	if (reach_round_hear(&round, reach_verdict_report(&v, &comparisons[_i].other)))
+		round.witness = comparisons[_i].other.answered;
+	reach_verdict_decide(&v, &round, S(8));
+	ck_assert_int_eq(v.evidence, comparisons[_i].expected);
 }
 END_TEST
 
@@ -276,7 +394,7 @@ START_TEST(a_loss_outlasts_the_other_members_but_not_darkness)
 	site.at[1].frozen = site.at[2].frozen = true;
 	pass(S(600));
 	ck_assert_int_eq(site.at[0].verdict.state, REACH_DUE);
-	site.at[1].frozen = false;
+	site.at[1].frozen = site.at[2].frozen = false;
 	site.dark = true;
 	ck_assert_int_lt(pass_until(&site.at[0], REACH_OK, S(600)), S(40));
 }
@@ -343,7 +461,7 @@ END_TEST
 START_TEST(one_bmc_that_ignores_a_member_does_not_speak_for_its_rack)
 {
 	struct reach_verdict v = reach_verdict_begin(REACH_OK, 0, 0);
-	struct reach_round round = {.answered = REACH_NO_BMC, .compared = true, .witness = 7};
+	struct reach_round round = {.answered = REACH_NO_BMC, .witness = 7};
 	struct reach_try sample[REACH_SAMPLE];
 
 	reach_verdict_decide(&v, &round, S(8));
@@ -420,7 +538,7 @@ START_TEST(members_that_lose_it_in_turn_do_not_pass_the_nodes_back_and_forth)
 {
 	for (unsigned seed = 0; seed < SEEDS; seed++) {
 		ck_assert_uint_eq(handovers_in_turns(seed, S(120), S(60)), 0);
-		ck_assert_uint_eq(handovers_in_turns(seed, S(5), S(900)), 2);
+		ck_assert_uint_eq(handovers_in_turns(seed, S(5), S(900)), 1);
 		ck_assert_uint_eq(handovers_in_turns(seed, S(5), 0), 12);
 	}
 }
@@ -459,6 +577,14 @@ static Suite *reach_verdict_suite(void)
 	tcase_add_test(tc, one_live_bmc_among_dead_ones_is_enough);
 	tcase_add_test(tc, members_that_lose_it_together_are_doubted_before_any_is_due);
 	tcase_add_test(tc, a_member_that_boots_without_its_route_never_counts_as_working);
+	tcase_add_test(tc, a_boot_waits_for_the_member_that_reaches_the_rack);
+	tcase_add_test(tc, a_boot_is_not_fooled_when_the_bmc_that_all_probe_reboots);
+	tcase_add_test(tc, a_boot_does_not_time_out_against_the_evidence);
+	tcase_add_test(tc, a_dark_site_that_boots_is_ready_after_two_rounds);
+	tcase_add_test(tc, a_slow_name_server_neither_hides_nor_ends_a_loss);
+	tcase_add_test(tc, all_candidates_are_asked_in_the_first_silent_rounds);
+	tcase_add_loop_test(
+		tc, what_another_member_could_not_probe_is_not_dark, 0, ARRAY_SIZE(comparisons));
 	tcase_add_test(tc, a_boot_takes_one_round_if_the_rack_answers_or_is_dark);
 	tcase_add_test(tc, a_boot_ends_even_if_no_other_member_replies);
 	tcase_add_test(tc, a_loss_outlasts_the_other_members_but_not_darkness);

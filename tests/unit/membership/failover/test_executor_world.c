@@ -18,6 +18,7 @@
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/db.h"
+#include "noderange/noderange.h"
 #include "record/history.h"
 #include "record/orders.h"
 #include "tests/lib/suite.h"
@@ -277,13 +278,16 @@ void world_reach(const char *member, const char *state, const char *nodes)
 {
 	CLEANUP(freep) char *key = xasprintf(PREFIX "reach/%s", member);
 	CLEANUP(freep) char *value = NULL;
+	CLEANUP(noderange_names_done) struct noderange_names names = {};
 
-	if (nodes)
-		value = xasprintf(
-			"{\"networks\":[{\"network\":\"10.1.3.0/"
-			"24\",\"state\":\"%s\",\"since\":1,\"nodes\":\"%s\","
-			"\"node\":\"n1\",\"host\":\"b\",\"port\":623,\"witness\":\"m\"}]}",
-			state, nodes);
+	if (nodes) {
+		ck_assert_int_eq(noderange_expand(nodes, &names, NULL), 0);
+		value = xasprintf("{\"networks\":[{\"network\":\"10.1.3.0/"
+				  "24\",\"state\":\"%s\",\"since\":1,\"nodes\":\"%s\","
+				  "\"count\":%zu,\"node\":\"n1\",\"host\":\"b\",\"port\":623,"
+				  "\"witness\":\"m\"}]}",
+			state, nodes, names.n);
+	}
 	kv_put(&world.kv, key, value ? value : "{\"networks\":[]}");
 }
 

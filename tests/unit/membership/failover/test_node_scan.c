@@ -148,6 +148,8 @@ static const struct {
 } lacking_cases[] = {
 	{"mgt1", "lost", "n1,n2", 2, 0},
 	{"mgt1", "lost", "n2", 1, 0},
+	{"mgt1", "lost", "deleted,n[1:9]", 2, 0},
+	{"mgt1", "held", "n[1:2]", 0, 0},
 	{"mgt1", "doubted", "n1,n2", 0, 0},
 	{"mgt1", "probing", NULL, 0, 2},
 	{"mgt1", NULL, NULL, 0, 0},
