@@ -667,6 +667,14 @@ static void executor_entry_add_names(
 	pair->noderange = earlier ? xasprintf("%s,%s", earlier, folded) : TAKE(folded);
 }
 
+/* True: the failover begins no hold-down. A member that gives up one network has not failed, and holds down only that network. */
+static bool executor_is_planned(const struct failover_executor *ex,
+	const struct executor_tally *tally, enum planner_cause cause)
+{
+	return cause == PLANNER_CUT_OFF ||
+	       (cause == PLANNER_GONE && executor_all_shut_down(ex->env, tally));
+}
+
 static void executor_txn_put_entry(const struct failover_executor *ex, struct executor_slot *slot,
 	struct etcd_txn *txn, enum planner_cause cause, int64_t fence)
 {
@@ -680,7 +688,7 @@ static void executor_txn_put_entry(const struct failover_executor *ex, struct ex
 		.reason = reason,
 		.counts = sent->tally.at,
 		.n_counts = sent->tally.n,
-		.planned = cause == PLANNER_GONE && executor_all_shut_down(ex->env, &sent->tally),
+		.planned = executor_is_planned(ex, &sent->tally, cause),
 	};
 
 	if (!*sent->key) {

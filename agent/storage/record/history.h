@@ -144,8 +144,8 @@ struct history_entry {
 	enum history_kind command_kind;
 	bool lacks_moves; /* it is a HISTORY_CHANGED of 0.9.0 or earlier, which wrote no HISTORY_MOVED */
 	int64_t began; /* of a restore: it has written nothing up to this revision */
-	/* Of a failover: all former managers were shut down, so no hold-down begins. Of HISTORY_OFFLINE: the member was shut
-	 * down or drained. */
+	/* Of a failover: all former managers were shut down, or gave up BMCs, so no hold-down begins. Of HISTORY_OFFLINE: the
+	 * member was shut down or drained. */
 	bool planned;
 	bool listed;	/* since history_begin() */
 	unsigned users; /* the history, and each history_hold() */

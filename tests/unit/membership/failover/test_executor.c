@@ -286,11 +286,16 @@ START_TEST(a_member_gives_up_the_nodes_whose_bmcs_it_cannot_reach_and_none_moves
 	ck_assert_str_eq(history_last(world.history, HISTORY_FAILOVER)->reason,
 		"mgt2 can't reach the BMCs in 10.1.3.0/24");
 
-	/* Now it is the other's turn, and only a record changes. */
-	world_reach("mgt2", NULL, NULL);
-	world_reach("mgt3", "due", "n1,n2,n3");
-	wait_state("waiting");
-	ck_assert_uint_eq(managed_by("mgt3"), 3);
+	/* Now it is the other's turn. mgt2 holds down only the network that it has given up. */
+	world_reach("mgt2", "held", "n[1:2]");
+	world_reach("mgt3", "due", "n[1:3]");
+	WAIT(managed_by("mgt2") == 3);
+	wait_state("watching");
+	ck_assert_uint_eq(managed_by("mgt3"), 2);
+
+	/* Nor do its other nodes wait if it fails. */
+	world_active("mgt2", false);
+	WAIT(managed_by("mgt2") == 0);
 	world_end();
 }
 END_TEST
