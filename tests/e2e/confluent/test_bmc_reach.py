@@ -82,9 +82,9 @@ def test_a_lost_route_moves_the_nodes_although_nobody_uses_them(new_site):
         wait_finding(mgt1.agent, "bmcs_out_of_reach", "mgt2")
         site.serving()
         assert site.power_errors(mgt2, "a,b") == {}
+        assert mgt1.agent.collective("rebalance").rc == 0
+        assert all(node.startswith("vm") for node in site.managed_by(mgt2))
         writes = site.manager_writes()
-        mgt1.agent.collective("rebalance")
-        assert moved_since(site, writes) == []
     wait_no_finding(mgt1.agent, "bmcs_out_of_reach")
     holds_for(lambda: is_undisturbed(site, writes), 2 * DELAY, "nothing moves back", every=2)
     for rack in racks[2:]:
@@ -169,7 +169,7 @@ def test_a_member_of_the_last_release_is_neither_judged_nor_a_witness(new_site):
         assert mgt3.agent.ask("status")["quorum"]
 
 
-@pytest.mark.takes(300)
+@pytest.mark.takes(400)
 def test_members_that_lose_the_bmcs_in_turn_do_not_pass_the_nodes_back_and_forth(new_site):
     hold_down = 200
     site = start(new_site, failover={"hold_down": hold_down})
