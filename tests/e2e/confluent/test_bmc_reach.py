@@ -86,7 +86,7 @@ def test_a_lost_route_moves_the_nodes_although_nobody_uses_them(new_site):
         assert all(node.startswith("vm") for node in site.managed_by(mgt2))
         writes = site.manager_writes()
     wait_no_finding(mgt1.agent, "bmcs_out_of_reach")
-    holds_for(lambda: is_undisturbed(site, writes), 2 * DELAY, "nothing moves back", every=2)
+    holds_for(lambda: moved_since(site, writes) == [], 2 * DELAY, "nothing moves back", every=1)
     for rack in racks[2:]:
         assert any(bmc.connections for bmc in rack.bmcs.values())
         assert not any(bmc.received for bmc in rack.bmcs.values()), "a probe sends nothing to a web server"
