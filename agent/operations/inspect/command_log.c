@@ -16,8 +16,8 @@
 static const char *const log_modules[] = {"accounts", "agent", "api", "apikey", "bridge",
 	"certificate", "channel", "claim", "collective", "conf", "database", "drain", "dump",
 	"enroll", "etcd", "failover", "guard", "hardware", "history", "hooks", "http", "join",
-	"leader", "lease", "loop", "member", "membership", "orders", "quorum", "registry", "rekey",
-	"restore", "secret", "shutdown", "state", "store", "supervisor", "sync", "writer"};
+	"leader", "lease", "loop", "member", "membership", "orders", "probes", "quorum", "registry",
+	"rekey", "restore", "secret", "shutdown", "state", "store", "supervisor", "sync", "writer"};
 
 static int check_module(const char *module, struct err *err)
 {
