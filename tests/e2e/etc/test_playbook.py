@@ -1,5 +1,5 @@
-"""etc/playbook.yml and reboot-in-turn, run over SSH on three booted machines, which install the package, and reboot on request.
-Confluent is the stand-in of test_enable_following.py."""
+"""etc/playbook.yml and reboot-in-turn, run over SSH on three booted machines, which install the package, and reboot
+on request. Confluent is the stand-in of test_enable_following.py."""
 
 import glob
 import json
