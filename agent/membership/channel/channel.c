@@ -33,6 +33,9 @@
 /* A part of CHANNEL_TIMEOUT, so that the text says what has taken so long. */
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define FORWARDERS_MAX	16
+/* A refusal ends with these words, each followed by its value. 0.9.0 sends and reads nothing else, so they must not change. */
+#define DELETED_FROM  "it was deleted from the collective "
+#define DELETED_EPOCH ", epoch "
 /* Members with quorum try an offline member several times within this time. */
 #define UNKNOWN_MEMBER_KEPT (120 * USEC_PER_SEC)
 
@@ -177,11 +180,30 @@ static int peer_on_open(struct link_stream *stream, const json *subject, struct 
 	return config->ops.open(stream, from, subject, err, config->arg);
 }
 
+/* Returns the facts of a refusal that has only words; NULL: it is about no deletion. */
+static json *facts_of_words(const char *why)
+{
+	const char *id = strstr(why, DELETED_FROM);
+	const char *end = id ? strstr(id + strlen(DELETED_FROM), DELETED_EPOCH) : NULL;
+	CLEANUP(freep) char *collective = NULL;
+	json *facts;
+
+	if (!end)
+		return NULL;
+	id += strlen(DELETED_FROM);
+	collective = xstrndup(id, (size_t)(end - id));
+	facts = json_new_object();
+	json_set_str(facts, "deleted_from", collective);
+	json_set_str(facts, "epoch", end + strlen(DELETED_EPOCH));
+	return facts;
+}
+
 /* A server that is in another collective now has kept its key, and so has one that goes on with an etcd that was given up.
  * Neither knows the present members. */
-static int peer_on_refused(const json *facts, void *arg)
+static int peer_on_refused(const json *sent, const char *why, void *arg)
 {
 	struct peer *peer = arg;
+	CLEANUP(json_freep) json *facts = sent ? json_clone(sent) : facts_of_words(why);
 	const char *collective = json_text(json_get(facts, "deleted_from"));
 	int64_t epoch;
 
@@ -628,10 +650,9 @@ void channel_accept(struct channel *channel, struct stream *stream)
 		facts = json_new_object();
 		json_set_str(facts, "deleted_from", channel->collective);
 		json_set_i64(facts, "epoch", channel->config.epoch);
-		/* 0.9.0 finds these facts in the words after the colon. */
 		err_set(&why, 0,
-			"%s does not recognize this server as a member: it was deleted from the "
-			"collective %s, epoch %u",
+			"%s does not recognize this server as a member: " DELETED_FROM
+			"%s" DELETED_EPOCH "%u",
 			channel->name, channel->collective, channel->config.epoch);
 	} else {
 		channel_note_unknown_member(channel, stream);

@@ -706,8 +706,10 @@ static void link_on_end(struct link *link, const struct message *m)
 	CLEANUP(freep) char *why = message_reason(&reason);
 	CLEANUP(json_freep) json *facts = NULL;
 
-	if (end && link->ops.refused && json_parse(m->body + 1, skipped - 2, &facts, NULL) == 0)
-		link_fail(link, link->ops.refused(facts, link->arg), why);
+	if (end)
+		(void)!json_parse(m->body + 1, skipped - 2, &facts, NULL);
+	if (*why && link->ops.refused)
+		link_fail(link, link->ops.refused(facts, why, link->arg), why);
 	else if (*why)
 		link_fail(link, -ECONNABORTED, why);
 	else

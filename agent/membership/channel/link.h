@@ -62,8 +62,9 @@ struct link_ops {
 	 * text to refuse the stream. NULL: the other side may open none. */
 	int (*open)(struct link_stream *stream, const json *subject, struct err *err, void *arg);
 	void (*closed)(int rc, const char *why, void *arg);
-	/* The other side has called link_refuse_with(). Returns the negative errno with which the link ends. NULL: -ECONNABORTED. */
-	int (*refused)(const json *facts, void *arg);
+	/* The other side ends the link with a reason. facts: those of link_refuse_with(), or NULL. Returns the negative errno with
+	 * which the link ends. NULL: -ECONNABORTED. */
+	int (*refused)(const json *facts, const char *why, void *arg);
 };
 
 /* Not connected yet: streams can be opened, and wait. Copies ops. */

@@ -127,11 +127,27 @@ static size_t find_no_psk(const unsigned char *identity UNUSED, size_t len UNUSE
 	return 0;
 }
 
+static struct link *refusing;
+
+static void on_refusal_sent(int rc UNUSED, const char *why UNUSED, void *arg UNUSED)
+{
+	link_free(TAKE(refusing));
+}
+
+static void refuse(struct stream *stream, const char *words)
+{
+	refusing = link_new(loop, &(struct link_ops){.closed = on_refusal_sent}, NULL);
+	link_connect(refusing, stream, NULL);
+	link_refuse(refusing, -EACCES, words);
+}
+
 static void on_incoming_ready(void *arg)
 {
 	struct member *m = arg;
 
-	if (m->channel && tls_protocol(stream_tls(m->incoming)))
+	if (m->refusal)
+		refuse(TAKE(m->incoming), m->refusal);
+	else if (m->channel && tls_protocol(stream_tls(m->incoming)))
 		channel_accept(m->channel, TAKE(m->incoming));
 }
 
@@ -242,6 +258,8 @@ void teardown(void)
 {
 	for (unsigned i = 0; i < MEMBERS; i++)
 		member_end(&members[i]);
+	if (refusing)
+		link_free(TAKE(refusing));
 	buf_done(&first.got);
 	buf_done(&second.got);
 	loop_timer_free(watchdog);

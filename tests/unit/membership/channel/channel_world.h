@@ -24,6 +24,7 @@ struct member {
 	unsigned epoch;			 /* for channel_of() */
 	const char *forwarders[MEMBERS]; /* of its streams, up to the first NULL */
 	const char *misses;		 /* the member in whose place it reaches itself */
+	const char *refusal; /* it ends each connection with only these words; NULL: it does not */
 	struct channel *channel;
 	struct net_listener *listener;
 	struct tls_server *tls;

@@ -221,26 +221,30 @@ static const struct {
 } deletions[] = {{"c", 7, CHANNEL_DELETED}, {"c", 6, CHANNEL_DELETED}, {"c", 8, -ECONNABORTED},
 	{"d", 7, -ECONNABORTED}};
 
+/* Each row also with the words alone, as 0.9.0 sends them. */
 START_TEST(a_deletion_is_told_by_a_code)
 {
+	const int row = _i / 2;
 	CLEANUP(freep)
 	char *text = xasprintf("mgt2 does not recognize this server as a member: it was deleted "
 			       "from the collective %s, epoch 7",
-		deletions[_i].collective);
+		deletions[row].collective);
 
 	present_registry = true;
-	members[MGT1].epoch = deletions[_i].epoch;
+	members[MGT2].refusal = _i % 2 ? text : NULL;
+	members[MGT1].epoch = deletions[row].epoch;
 	members[MGT2].epoch = 7;
 	channel_free(members[MGT1].channel);
 	channel_free(members[MGT2].channel);
 	members[MGT1].channel = channel_of(&members[MGT1], "mgt1", "c");
-	members[MGT2].channel = channel_of(&members[MGT2], "mgt2", deletions[_i].collective);
+	members[MGT2].channel = channel_of(&members[MGT2], "mgt2", deletions[row].collective);
 	*members[MGT1].record.name = '\0';
 	ask(&first, MGT1, "mgt2");
 	first_fails_with(text);
 	ck_assert_str_eq(first.why.text, text);
-	ck_assert_int_eq(first.rc, deletions[_i].rc);
+	ck_assert_int_eq(first.rc, deletions[row].rc);
 	present_registry = false;
+	members[MGT2].refusal = NULL;
 }
 END_TEST
 
@@ -554,7 +558,7 @@ static Suite *make_suite(void)
 	tcase_add_loop_test(t, an_address_is_dialled_if_its_certificate_is_trusted, 0, 2);
 	tcase_add_loop_test(t, a_stranger_hears_whether_he_may_have_been_deleted, 0, 2);
 	tcase_add_loop_test(t, a_probe_hears_by_a_code_that_this_member_is_unknown, 0, 2);
-	tcase_add_loop_test(t, a_deletion_is_told_by_a_code, 0, ARRAY_SIZE(deletions));
+	tcase_add_loop_test(t, a_deletion_is_told_by_a_code, 0, 2 * ARRAY_SIZE(deletions));
 	tcase_add_test(t, a_deleted_member_is_cut_off_at_once);
 	tcase_add_loop_test(t, a_replaced_key_ends_the_connection_and_the_new_one_is_taken, 0, 2);
 	tcase_add_test(t, other_changes_disturb_nobody);
