@@ -15,7 +15,6 @@
 #include "record/history.h"
 #include "write/writer.h"
 
-#define NODES_PER_TURN 256
 /* Bytes of noderanges: an entry with that many is not continued, because each transaction writes all of it again. */
 #define ENTRY_FULL ((size_t)2 << 10)
 /* The same for what one transaction adds. Only the change of a large group with irregular names needs more, and is cut. */
@@ -237,11 +236,9 @@ void move_log_begin(struct move_log *log, const struct db *db, const struct plan
 	}
 }
 
-bool move_log_examine(struct move_log *log, const struct db *db)
+bool move_log_examine(struct move_log *log, const struct db *db, size_t *budget)
 {
-	const size_t end = MIN(log->examined + NODES_PER_TURN, log->nodes.n);
-
-	while (log->examined < end)
+	for (; *budget > 0 && log->examined < log->nodes.n; --*budget)
 		log_examine_node(log, db, noderange_list_name(&log->nodes, log->examined++));
 	return log->examined < log->nodes.n;
 }

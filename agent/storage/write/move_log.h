@@ -23,8 +23,8 @@ void move_log_free(struct move_log *log); /* NULL is fine */
 
 /* Begins with the next unit, and forgets the previous one unless that was taken. */
 void move_log_begin(struct move_log *log, const struct db *db, const struct plan_unit *unit);
-/* Examines some of the unit's nodes. True: call it again, in a later turn of the loop. */
-bool move_log_examine(struct move_log *log, const struct db *db);
+/* Examines at most *budget of the unit's nodes, and subtracts their number. True: call it again, in a later step. */
+bool move_log_examine(struct move_log *log, const struct db *db, size_t *budget);
 /* True: a transaction with this unit needs room for an entry. */
 bool move_log_has_moves(const struct move_log *log);
 /* The unit was added to the transaction. */

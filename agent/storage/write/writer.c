@@ -768,6 +768,9 @@ static void writer_job_over(struct writer_job *job, const struct writer_part *pa
 
 /* ---- filling a transaction ---- */
 
+/* The nodes whose managers are compared between two readings of the clock, for all units together. */
+#define EXAMINED_PER_STEP 256
+
 /* Adds units of the plan to the batch; ret counts them. */
 static enum plan_step writer_job_fill(
 	struct writer_job *job, struct writer_batch *batch, struct writer_part *ret)
@@ -776,6 +779,7 @@ static enum plan_step writer_job_fill(
 	const struct db *db = config->db(config->arg);
 	const struct history_entry *entry = plan_history(job->plan);
 	size_t entries = entry ? 1 + (entry->with != NULL) : 0;
+	size_t budget = EXAMINED_PER_STEP;
 	struct err err = {""};
 	int rc;
 
@@ -794,7 +798,7 @@ static enum plan_step writer_job_fill(
 		}
 		if (job->moves && !held)
 			move_log_begin(job->moves, db, unit);
-		if (job->moves && move_log_examine(job->moves, db)) {
+		if (job->moves && move_log_examine(job->moves, db, &budget)) {
 			job->held = unit;
 			return PLAN_MORE;
 		}

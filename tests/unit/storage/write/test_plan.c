@@ -123,7 +123,8 @@ void move_log_begin(struct move_log *log UNUSED, const struct db *db UNUSED,
 {
 }
 
-bool move_log_examine(struct move_log *log UNUSED, const struct db *db UNUSED)
+bool move_log_examine(
+	struct move_log *log UNUSED, const struct db *db UNUSED, size_t *budget UNUSED)
 {
 	return false;
 }
