@@ -27,6 +27,7 @@
 
 #define INDEX	      "id.index"
 #define SINCE	      " since etcd was replaced"
+#define PERHAPS	      "perhaps "
 #define LOST_DELETION "its deletion (use --replace with this file)"
 
 struct object {
@@ -42,6 +43,8 @@ struct restore_lost {
 	struct history_entry **later; /* commands since the fork that are not read yet; held */
 	size_t n_later;
 	struct noderange_list touched; /* their objects, as keys */
+	/* What they may have removed from objects that were cut from their lists: keys without the name, as "nodes/groups". */
+	struct noderange_list doubted;
 	struct noderange_list numbers; /* the id.index of the database's nodes */
 	uint32_t *numbered;	       /* the node of each of these */
 	struct object *objects;	       /* NULL: not listed yet */
@@ -80,10 +83,51 @@ static char *object_key(bool node, const char *name, const char *attribute)
 
 /* ---- later commands ---- */
 
+static void lost_doubt(struct restore_lost *l, const char *folder, const char *attribute)
+{
+	CLEANUP(freep) char *key = xasprintf("%s%s", folder, attribute);
+
+	set_add(&l->doubted, key);
+}
+
+static bool lost_doubts(struct restore_lost *l, const char *folder, const char *attribute)
+{
+	CLEANUP(freep) char *key = xasprintf("%s%s", folder, attribute);
+
+	return set_has(&l->doubted, key);
+}
+
+/* True: the key is missing, and only a list that was cut suggests that a command has removed it. */
+static bool lost_is_doubtful(struct restore_lost *l, const struct object *o, const char *attribute)
+{
+	CLEANUP(freep) char *key = object_key(o->node, o->name, attribute);
+	const char *folder = o->node ? KEY_NODES : KEY_GROUPS;
+	int64_t revision;
+
+	if (set_has(&l->touched, key) || db_raw(l->reader->db, key, &revision))
+		return false;
+	return lost_doubts(l, folder, attribute) ||
+	       (!text_eq(attribute, existence(o->node)) &&
+		       lost_doubts(l, folder, CHANGE_LIST_REST));
+}
+
+/* The transactions that remove nodes write an entry for that, too. */
+static bool lost_takes_nodes(const struct restore_lost *l, const struct history_entry *command)
+{
+	const struct history_entry *entry;
+
+	list_foreach (entry, history_list(l->env->parts->history), link) {
+		if (entry->kind == HISTORY_REMOVED && command->created <= entry->revision &&
+			entry->revision <= command->revision)
+			return true;
+	}
+	return command->lists[HISTORY_NEW_NODES] != NULL;
+}
+
 struct reading {
 	struct restore_lost *lost;
+	const struct history_entry *entry;
 	const char *folder;
-	const char *attributes; /* the list of the entry */
 	const char *object;
 };
 
@@ -111,13 +155,30 @@ static bool reading_on_attribute(const char *attribute, void *arg)
 	return false;
 }
 
+/* A node's groups are never cleared: the key goes only with the node. */
+static bool reading_on_doubt(const char *attribute, void *arg)
+{
+	const struct reading *r = arg;
+
+	if (!text_eq(attribute, existence(true)))
+		lost_doubt(r->lost, r->folder, attribute);
+	return false;
+}
+
 static bool reading_on_object(const char *name, void *arg)
 {
 	struct reading *r = arg;
+	const char *attributes = r->entry->lists[HISTORY_ATTRIBUTES];
+	const bool node = text_eq(r->folder, KEY_NODES);
 
+	if (text_eq(name, CHANGE_LIST_REST)) {
+		if (!node || lost_takes_nodes(r->lost, r->entry))
+			lost_doubt(r->lost, r->folder, existence(node));
+		return change_list_any(attributes, reading_on_doubt, r);
+	}
 	r->object = name;
-	reading_on_attribute(existence(text_eq(r->folder, KEY_NODES)), r);
-	return change_list_any(r->attributes, reading_on_attribute, r);
+	reading_on_attribute(existence(node), r);
+	return change_list_any(attributes, reading_on_attribute, r);
 }
 
 static bool reading_on_account(const char *name, void *arg)
@@ -125,7 +186,7 @@ static bool reading_on_account(const char *name, void *arg)
 	const struct reading *r = arg;
 	CLEANUP(freep) char *key = xasprintf("%s%s", r->folder, name);
 
-	set_add(&r->lost->touched, key);
+	set_add(text_eq(name, CHANGE_LIST_REST) ? &r->lost->doubted : &r->lost->touched, key);
 	return false;
 }
 
@@ -141,7 +202,7 @@ static void lost_read_entry(struct restore_lost *l, const struct history_entry *
 		{HISTORY_USERS, KEY_USERS, reading_on_account},
 		{HISTORY_USERGROUPS, KEY_USERGROUPS, reading_on_account},
 	};
-	struct reading r = {.lost = l, .attributes = entry->lists[HISTORY_ATTRIBUTES]};
+	struct reading r = {.lost = l, .entry = entry};
 
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		r.folder = lists[i].folder;
@@ -170,7 +231,8 @@ static enum lost_verdict lost_decide(struct restore_lost *l, const struct object
 	const char *attribute, const json *cached, const json *present)
 {
 	CLEANUP(freep) char *key = object_key(o->node, o->name, attribute);
-	struct lost_key facts = {.touched = set_has(&l->touched, key)};
+	struct lost_key facts = {
+		.touched = set_has(&l->touched, key) || lost_is_doubtful(l, o, attribute)};
 
 	db_raw(l->cache->db, key, &facts.cached);
 	if (!db_raw(l->cache->created, key, &facts.created))
@@ -215,7 +277,9 @@ static void lost_merge_attribute(struct restore_lost *l, const struct object *o,
 		return;
 	verdict = lost_decide(l, o, attribute, value, json_get(entry, attribute));
 	if (verdict == LOST_YIELDS && !text_eq(attribute, DB_MANAGER)) {
-		CLEANUP(freep) char *what = xasprintf("%s (changed" SINCE ")", attribute);
+		CLEANUP(freep)
+		char *what = xasprintf("%s (%schanged" SINCE ")", attribute,
+			lost_is_doubtful(l, o, attribute) ? PERHAPS : "");
 
 		lost_report(l, o, what);
 	}
@@ -317,8 +381,12 @@ static json *lost_revive(struct restore_lost *l, const struct object *o, const j
 	json *entry;
 
 	if (lost_decide(l, o, existence(o->node), cached, NULL) != LOST_RETURNS) {
+		CLEANUP(freep)
+		char *what = xasprintf("all (%sremoved" SINCE ")",
+			lost_is_doubtful(l, o, existence(o->node)) ? PERHAPS : "");
+
 		if (object_revision(l->cache->db, o) > l->fork.shared)
-			lost_report(l, o, "all (removed" SINCE ")");
+			lost_report(l, o, what);
 		return NULL;
 	}
 	if (!o->node || !db_node_find(l->cache->db, o->name, &node) ||
@@ -435,7 +503,12 @@ static void lost_choose_account(const struct choosing *c, const char *key,
 	const struct store_kv *cached, const struct store_kv *present)
 {
 	struct restore_lost *l = c->lost;
-	struct lost_key facts = {.touched = set_has(&l->touched, key)};
+	const bool named = set_has(&l->touched, key);
+	const bool doubtful =
+		!named && !text_eq(key, KEY_UUID) &&
+		lost_doubts(l, text_starts(key, KEY_USERS) ? KEY_USERS : KEY_USERGROUPS,
+			CHANGE_LIST_REST);
+	struct lost_key facts = {.touched = named || doubtful};
 	const struct store_kv *chosen;
 	enum lost_verdict verdict;
 
@@ -447,9 +520,11 @@ static void lost_choose_account(const struct choosing *c, const char *key,
 		facts.present = present->mod_revision;
 	facts.same = cached && present && lost_is_same(l, key, cached->value, present->value);
 	verdict = lost_change_decide(&l->fork, &facts);
-	if (verdict == LOST_YIELDS)
-		lost_report_account(
-			l, key, present ? "all (changed" SINCE ")" : "all (removed" SINCE ")");
+	if (verdict == LOST_YIELDS && present)
+		lost_report_account(l, key, "all (changed" SINCE ")");
+	else if (verdict == LOST_YIELDS)
+		lost_report_account(l, key,
+			doubtful ? "all (" PERHAPS "removed" SINCE ")" : "all (removed" SINCE ")");
 	else if (verdict == LOST_RETURNS && !cached && !l->reader->replaces)
 		lost_report_account(l, key, LOST_DELETION);
 	chosen = verdict == LOST_RETURNS ? cached : present;
@@ -545,6 +620,7 @@ void restore_lost_free(struct restore_lost *l)
 	for (size_t i = 0; i < l->n; i++)
 		free(l->objects[i].name);
 	noderange_list_done(&l->touched);
+	noderange_list_done(&l->doubted);
 	noderange_list_done(&l->numbers);
 	free(l->numbered);
 	free(l->objects);

@@ -3,6 +3,7 @@ again, and the saved cache brings back only what was lost."""
 
 import contextlib
 import glob
+import hashlib
 import json
 import os
 import re
@@ -291,3 +292,32 @@ def test_a_saved_cache_brings_back_what_was_lost_and_keeps_later_work(new_site):
 
     assert mgt2.collective("restore", "--only", "n4", saved_cache(mgt2)).rc == 0
     assert "n4: lost" in notes(mgt2)
+
+
+@pytest.mark.takes(12)
+def test_a_saved_cache_revives_nothing_that_was_cut_from_the_list_of_a_command(new_site):
+    names = sorted(f"x{hashlib.sha256(bytes(number)).hexdigest()[:20]}z" for number in range(300))
+    cut, everything = names[250], ",".join(names)
+    site = new_site(confluent=None)
+    (mgt1,) = members = site.grown(1)
+    mgt1.run("nodedefine n1")
+    save_snapshot(mgt1)
+    mgt1.run(f"nodedefine {cut} info.note=lost")
+    lose_etcd(site, members)
+    mgt1.power_on()
+    assert mgt1.collective("rescue", "--yes", "--snapshot", SNAPSHOT).rc == 0
+    site.settled(members)
+
+    def merge():
+        answer = mgt1.collective("restore", "--merge", saved_cache(mgt1))
+        assert answer.rc == 0, answer
+        return answer.err
+
+    # A command that removes no node puts none in doubt.
+    mgt1.run("nodedefine", ",".join(name for name in names if name != cut))
+    merge()
+    assert site.stored(cut, "info.note") == "lost"
+    mgt1.run("nodeattrib", everything, "-c", "info.note")
+    assert f"{cut}: info.note (perhaps changed" in merge() and not site.stored(cut, "info.note")
+    mgt1.run("noderemove", everything)
+    assert f"{cut}: all (perhaps removed" in merge() and mgt1.run("nodelist") == "n1\n"
