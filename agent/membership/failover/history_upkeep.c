@@ -105,6 +105,7 @@ static void upkeep_on_written(const struct etcd_result *result, void *arg)
 void history_upkeep_update(struct history_upkeep *u, const struct failover_view *view)
 {
 	static const struct etcd_call_options options = {.pool = "mover"};
+	const enum fence_scope scope = view->acting ? FENCE_LEADER : FENCE_MEMBER;
 	const char *prefix = member_prefix(u->env->member);
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = NULL;
 	size_t n, max;
@@ -112,16 +113,16 @@ void history_upkeep_update(struct history_upkeep *u, const struct failover_view 
 	if (u->call || !view->live || view->revision < u->written ||
 		loop_now(u->env->rt->loop) < u->retry_at)
 		return;
-	if (!view->acting) {
+	if (!view->acting)
 		u->presence_changes = 0;
+	if (!view->acting && !history_is_neglected(u->env->history))
 		return;
-	}
 	txn = etcd_txn_new();
 	max = etcd_items_max(member_etcd(u->env->member), ENTRIES_MAX);
-	n = upkeep_put_presence(u, txn, max);
+	n = view->acting ? upkeep_put_presence(u, txn, max) : 0;
 	if (history_overflows(u->env->history))
 		n += history_prune(u->env->history, txn, prefix, max - n);
-	if (n && txn_fence(txn, u->env->member, FENCE_LEADER).may_write)
+	if (n && txn_fence(txn, u->env->member, scope).may_write)
 		u->call = etcd_commit(
 			member_etcd(u->env->member), txn, &options, upkeep_on_written, u);
 }

@@ -1,6 +1,6 @@
 /*
  * struct history_upkeep: removes the oldest entries of the history, and adds those about members that went offline or
- * returned. Only the leader does either.
+ * returned. Only the leader does either, but any member prunes a folder that the leader neglects.
  *
  * One transaction is open at a time. The next one is built when the cache has its result, or 2 s after a failure.
  */

@@ -479,6 +479,15 @@ bool history_overflows(const struct history *h)
 	return false;
 }
 
+bool history_is_neglected(const struct history *h)
+{
+	for (size_t folder = 0; folder < FOLDERS; folder++) {
+		if (history_excess(h, folder) > HISTORY_MAX / 2)
+			return true;
+	}
+	return false;
+}
+
 size_t history_prune(const struct history *h, struct etcd_txn *txn, const char *prefix, size_t max)
 {
 	const struct history_entry *e;

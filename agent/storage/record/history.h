@@ -138,7 +138,7 @@ struct history_entry {
 	/* The same in all runs of one undo or restore: the label that is undone, or a checksum of the backup. "": unknown. */
 	char task[HISTORY_TASK_MAX];
 	int64_t continues; /* of a repeated one: the revision at which its first run began; 0: it is the first */
-	bool unfinished; /* a restore is running, or was interrupted */
+	bool unfinished; /* a restore is running, or it or its client was interrupted */
 	/* Of HISTORY_MOVED: the key and kind of the command's own entry. */
 	char command[HISTORY_KEY_MAX];
 	enum history_kind command_kind;
@@ -258,6 +258,8 @@ void history_set_actor(struct history_entry *entry, const char *actor);
 
 /* True if a folder has more than HISTORY_MAX entries. The leader deletes the excess. */
 bool history_overflows(const struct history *history);
+/* True if a folder has half as many again. The leader may not know that folder, so every member deletes the excess then. */
+bool history_is_neglected(const struct history *history);
 /* Adds the deletion of the oldest of those entries, at most max of them, and returns their number.
  * The transaction needs no conditions for them, because an old entry is never written again. edits/ and moves/ may
  * exceed HISTORY_MAX by a tenth, so that only one command in a hundred causes a deletion. */

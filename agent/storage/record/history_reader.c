@@ -32,8 +32,8 @@ struct pair {
 /* Several entries that are returned as one. */
 struct sum {
 	struct history_entry *newest;
-	usec_t at; /* of the earliest one */
-	struct pair *pairs;
+	usec_t at;	    /* of the earliest one */
+	struct pair *pairs; /* the newest first, until they are printed */
 	size_t n;
 	bool merged;
 	int64_t nodes; /* of a removal */
@@ -207,7 +207,7 @@ static void history_reader_add_entry(struct history_reader *t, struct history_en
 	} else {
 		return;
 	}
-	for (size_t i = 0; i < e->n_counts; i++)
+	for (size_t i = e->n_counts; i-- > 0;)
 		sum_add_moves(sum, &e->counts[i], t->filter);
 	sum->nodes += e->nodes;
 	sum->at = MIN(sum->at, e->at);
@@ -221,16 +221,56 @@ static int pair_compare(const void *a, const void *b)
 	return from ? from : natsort_compare(x->count.to, y->count.to);
 }
 
-/* Sorts the moves by name, so that the result does not depend on the number and order of the
- * transactions. Those of a command keep their order, because it may move a node twice. */
+static void sum_swap(struct sum *sum, size_t a, size_t b)
+{
+	const struct pair pair = sum->pairs[a];
+
+	sum->pairs[a] = sum->pairs[b];
+	sum->pairs[b] = pair;
+}
+
+/* True: a move from `first` on leads to the member where this one starts. A move and its reverse keep their order. */
+static bool sum_leads_to(const struct sum *sum, size_t first, size_t index)
+{
+	const struct history_count *move = &sum->pairs[index].count;
+
+	for (size_t i = first; i < sum->n; i++) {
+		const struct history_count *other = &sum->pairs[i].count;
+
+		if (text_eq(other->to, move->from) &&
+			(i < index || !text_eq(other->from, move->to)))
+			return true;
+	}
+	return false;
+}
+
+/* A command may move a node twice. Its entries are continued side by side, so their revisions don't tell which move came first. */
+static void sum_chain(struct sum *sum)
+{
+	for (size_t first = 0; first < sum->n; first++) {
+		size_t next = first;
+
+		while (next < sum->n && sum_leads_to(sum, first, next))
+			next++;
+		for (; next < sum->n && next > first; next--)
+			sum_swap(sum, next, next - 1);
+	}
+}
+
+/* Sorts the moves of a batch by name, so that the result does not depend on the number and order of the
+ * transactions. Those of a command end with the present manager. */
 static json *history_reader_print(struct sum *sum)
 {
 	CLEANUP(freep) struct history_count *counts = xcalloc(sum->n + 1, sizeof(*counts));
 	struct history_entry e = *sum->newest;
 	json *object, *move;
 
+	for (size_t i = 0; i < sum->n / 2; i++)
+		sum_swap(sum, i, sum->n - 1 - i);
 	if (sum->merged && *e.batch && sum->n > 1)
 		qsort(sum->pairs, sum->n, sizeof(*sum->pairs), pair_compare);
+	else if (sum->merged)
+		sum_chain(sum);
 	for (size_t i = 0; i < sum->n; i++)
 		counts[i] = sum->pairs[i].count;
 	e.at = sum->at;

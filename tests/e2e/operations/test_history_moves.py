@@ -127,3 +127,17 @@ def test_each_of_20000_nodes_is_recorded_in_small_entries(world):
     for node in ("n1", "n7777", "n15000", irregular[0], irregular[-1]):
         assert moves(mgt1, node) == [{"to": "mgt2", "nodes": 1, "noderange": node},
                                      {"from": "mgt2", "to": managers[node], "nodes": 1, "noderange": node}]
+
+
+def test_a_member_prunes_a_folder_that_the_leader_neglects(world):
+    """A leader of 0.9.0 does not know moves/. This one is stopped."""
+    leader, _ = world.collective(2, ttl=300)
+    assert leader.leader() == "mgt1"
+    entry = json.dumps({"kind": "moved", "command_kind": "changed"})
+    leader.stop()
+    try:
+        world.etcd.put_all([(world.key(f"moves/{number:04}"), entry) for number in range(1700)])
+        wait_until(lambda: len(world.etcd.list(world.key("moves/"))) <= 1500, "the other member to prune")
+        assert world.etcd.get(world.key("moves/1699")) and not world.etcd.get(world.key("moves/0000"))
+    finally:
+        leader.cont()

@@ -136,6 +136,7 @@ START_TEST(many_removals_displace_no_other_entry)
 	put(history_entry_new(&sentences[0].spec));
 	for (int i = 0; i < HISTORY_KEPT_MAX + 10; i++) {
 		ck_assert(history_overflows(h) == (i > HISTORY_MAX));
+		ck_assert(history_is_neglected(h) == (i > HISTORY_MAX * 3 / 2));
 		put_removal("mgt2", "", 1, 1);
 	}
 	ck_assert_uint_eq(history_count(h), HISTORY_KEPT_MAX + 2);
@@ -229,6 +230,26 @@ static const struct {
 	{"moves/17", "{\"kind\":\"moved\",\"command\":\"edits/"
 		     "16\",\"command_kind\":\"changed\",\"what\":\"y\","
 		     "\"moves\":[{\"from\":\"b\",\"nodes\":1,\"noderange\":\"p2\"}]}"},
+	/* One command moves a node twice: there and back, and on, with entries whose revisions are in the wrong order. */
+	{"moves/18", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "x\",\"command_kind\":\"changed\",\"what\":\"x\",\"moves\":[{\"from\":\"a\","
+		     "\"to\":\"b\",\"nodes\":1,\"noderange\":\"q1\"}]}"},
+	{"moves/19", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "x\",\"command_kind\":\"changed\",\"what\":\"x\",\"moves\":[{\"from\":\"b\","
+		     "\"to\":\"a\",\"nodes\":1,\"noderange\":\"q1\"},{\"from\":\"c\",\"to\":\"a\","
+		     "\"nodes\":1,\"noderange\":\"q2\"}]}"},
+	{"moves/20", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "y\",\"command_kind\":\"changed\",\"what\":\"y\",\"moves\":[{\"from\":\"b\","
+		     "\"to\":\"c\",\"nodes\":1,\"noderange\":\"r1\"}]}"},
+	{"moves/21", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "y\",\"command_kind\":\"changed\",\"what\":\"y\",\"moves\":[{\"from\":\"a\","
+		     "\"to\":\"b\",\"nodes\":1,\"noderange\":\"r1\"}]}"},
+	{"moves/22", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "z\",\"command_kind\":\"changed\",\"what\":\"z\",\"moves\":[{\"from\":\"a\","
+		     "\"to\":\"b\",\"nodes\":1,\"noderange\":\"s1\"}]}"},
+	{"moves/23", "{\"kind\":\"moved\",\"command\":\"edits/"
+		     "z\",\"command_kind\":\"changed\",\"what\":\"z\",\"moves\":[{\"from\":\"b\","
+		     "\"to\":\"c\",\"nodes\":1,\"noderange\":\"s1\"}]}"},
 };
 
 static const struct {
@@ -244,6 +265,10 @@ static const struct {
 	{true, "n70", "n70: a -> b|1 node (n70) was removed|"},
 	{true, "o1", "o1: bmc cleared, groups+=a,b|o1: claimed|"},
 	{true, "p1", ""},
+	{true, "q1", "q1: a -> b; q1: b -> a: x|"},
+	{true, "q1,q2", "q2: c -> a; q1: a -> b; q1: b -> a: x|"},
+	{true, "r1", "r1: a -> b; r1: b -> c: y|"},
+	{true, "s1", "s1: a -> b; s1: b -> c: z|"},
 	{true, "p2", "p2: (none) -> b: x|p2: b -> (none): y|"},
 	{false, "p2", "a restore was run|p[1:2]: x|p2: y|"},
 	{false, "n1", "n[1:2]: location.u|a restore was run|"},
