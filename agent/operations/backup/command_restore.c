@@ -47,6 +47,7 @@
 #include <string.h>
 
 #include "command/env.h"
+#include "accounts/accounts.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -229,7 +230,7 @@ static void restore_send_changes(struct restore *r)
 static bool restore_overwrites(const struct restore *r, const char *kind, const char *change)
 {
 	if (text_eq(kind, "UUID"))
-		return !text_starts(change, "(unset)");
+		return accounts_uuid(database_accounts(r->env->database), NULL) != NULL;
 	/* An empty collective has the group of all nodes, but without attributes. */
 	if (r->mode == BACKUP_INTO_EMPTY && text_eq(kind, "group"))
 		return false;
@@ -305,8 +306,9 @@ static void restore_check(struct command *cmd);
 static void restore_on_snapshot_read(struct command *cmd)
 {
 	struct restore *r = cmd->work;
+	const uint64_t checksum = restore_snapshot_checksum(r->snapshot);
 
-	restore_sum_text(r, restore_snapshot_name(r->snapshot));
+	restore_sum_bytes(r, &checksum, sizeof(checksum));
 	cmd->ends_with_client = r->dry_run;
 	cmd->endless = false;
 	command_later(cmd, restore_check);
@@ -712,7 +714,8 @@ static void restore_record(struct restore *r)
 		restore_succeed(r->cmd);
 		return;
 	}
-	r->entry->unfinished = false;
+	/* Whoever has interrupted the client has not seen the undo, and may repeat the command. */
+	r->entry->unfinished = r->cmd->abandoned;
 	status = restore_report_status(r->mode, false, &r->counts);
 	restore_set_outcome(r, status);
 	restore_write(r, plan_new_empty(), restore_on_recorded);

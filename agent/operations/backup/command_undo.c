@@ -493,6 +493,8 @@ static void undo_on_keys(int rc, const char *why, void *arg)
 {
 	struct command *cmd = arg;
 	struct undoing *u = cmd->work;
+	const struct history_entry *target = u->choice.range ? NULL : u->choice.target;
+	/* A repeated undo leaves the work of others alone, but a repeated restore overwrites it. */
 	const struct undo_env env = {.unseal = undo_on_open,
 		.moved = undo_on_moved,
 		.undone = undo_on_undone,
@@ -500,7 +502,7 @@ static void undo_on_keys(int rc, const char *why, void *arg)
 		.arg = cmd,
 		.is_diskless = profiles_is_diskless,
 		.site = cmd->env,
-		.repeated = !u->choice.range && u->choice.target->continues};
+		.repeated = target && target->undoes && target->continues};
 
 	u->job = NULL;
 	if (command_refused(cmd, rc, why))

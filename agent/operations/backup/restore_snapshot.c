@@ -13,6 +13,7 @@
 #include "backup/restore_keys.h"
 #include "backup/restore_lost.h"
 #include "backup/snapshot_contents.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/snapshot_keys.h"
@@ -296,6 +297,14 @@ int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, con
 const char *restore_snapshot_name(const struct restore_snapshot *s)
 {
 	return s ? s->name : NULL;
+}
+
+uint64_t restore_snapshot_checksum(const struct restore_snapshot *s)
+{
+	const struct snapshot_contents *c = &s->contents;
+
+	return hash_bytes(
+		&(struct hash_key){.k0 = c->identity}, c->collective, strlen(c->collective));
 }
 
 void restore_snapshot_free(struct restore_snapshot *s)

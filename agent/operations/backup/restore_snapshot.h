@@ -25,5 +25,7 @@ int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, con
 void restore_snapshot_free(struct restore_snapshot *s); /* NULL is fine */
 /* As the request has it, printable; NULL for NULL. */
 const char *restore_snapshot_name(const struct restore_snapshot *snapshot);
+/* Identifies the contents of the file, whatever its name is. Valid when `done` is called. */
+uint64_t restore_snapshot_checksum(const struct restore_snapshot *snapshot);
 
 #endif

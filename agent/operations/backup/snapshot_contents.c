@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "copy/other_keys.h"
@@ -131,6 +132,10 @@ static int loading_take(
 	bool account = keys_has_flag(kv->key, kv->key_len, KEYS_ACCOUNT);
 	bool ours = db_is_ours(kv->key, kv->key_len);
 
+	/* A sum does not depend on the order of the keys. */
+	if (ours || account)
+		c->identity += hash_bytes(
+			&(struct hash_key){.k0 = (uint64_t)kv->mod_revision}, kv->key, kv->key_len);
 	if (ours && deleted)
 		db_delete(c->db, kv->key, kv->key_len);
 	else if (ours) /* the db counts the invalid ones */

@@ -35,6 +35,8 @@ struct snapshot_object {
 struct snapshot_contents {
 	char collective[BUNDLE_ID_MAX + 1];
 	bool has_checksum; /* false: it is a copy of the file in etcd's data folder */
+	uint64_t
+		identity; /* a hash of the names and revisions of the keys, so it reveals no value */
 	struct db *db;
 	struct other_keys *accounts; /* users, user groups and the UUID */
 	/* The groups, then the nodes, each sorted by the bytes of their names. */

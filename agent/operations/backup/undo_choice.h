@@ -62,7 +62,7 @@ void undo_choice_done(struct undo_choice *choice);
 /* True: both entries are runs of one undo or restore, and the label of `later` includes `entry`. */
 bool undo_is_earlier_run(const struct history_entry *entry, const struct history_entry *later);
 /* Returns `continues` for the entry of an undo or restore that is being written. Runs that were taken back do not count. Nor
- * does a restore that had finished when this one began, or that is older than a day. */
+ * does a restore that had answered its client when this one began, or that is older than a day. */
 int64_t undo_first_run(const struct history *history, const struct history_entry *run);
 /* True: an undo of the chosen commands was writing at this revision. */
 bool undo_was_running(

@@ -52,6 +52,7 @@ struct command {
 	const struct command_env *env;
 	struct api_request *req;
 	const json *message;	     /* of the request */
+	bool abandoned;		     /* the client has gone, and will get no answer */
 	bool if_needed;		     /* it is no error if the result is there already */
 	char name[NAME_MAX_LEN + 1]; /* of the member that it is about; rekey: of the key */
 

@@ -59,6 +59,7 @@ static void commands_on_cancelled(void *arg)
 {
 	struct command *cmd = arg;
 
+	cmd->abandoned = true;
 	if (cmd->ends_with_client)
 		command_fail(cmd, "interrupted");
 }

@@ -175,3 +175,35 @@ def test_the_undo_of_a_repeated_restore_includes_the_interrupted_run(members, tm
     half = mgt1.run("nodelist location.u=wrong")
     collective(mgt1, *restore(mgt1, str(tmp_path / "right"), "--merge"))
     assert mgt1.run("nodelist location.u=wrong") == half != ""
+
+
+def restore_without_client(member, nodes):
+    """The client goes away directly after its commit, which the agent completes."""
+    def completed():
+        return [line for line in member.history("restored", args=("--changes",)) if "not completed" not in line]
+    before = completed()
+    upload = member.ask("restore", step="begin", mode="merge")["session"]
+    member.ask("restore", step="add", session=upload, kind="node",
+               objects=[{"name": name, "entry": entry} for name, entry in nodes.items()])
+    with member.session(timeout=EVENTUALLY) as session:
+        member.stop()
+        session.send({"collective": {"operation": "restore", "step": "commit", "session": upload}})
+    member.cont()
+    wait_until(lambda: completed()[-1:] != before[-1:], "the restore to end")
+
+
+def test_a_restore_whose_client_was_interrupted_is_continued(members, tmp_path):
+    mgt1 = members[0]
+    nodes = {name: {"location.u": {"value": "backup"}} for name in ("n1", "n2", "n5")}
+    save(tmp_path, {"nodes": nodes})
+    mgt1.run("nodedefine n1,n2 location.u=present")
+    restore_without_client(mgt1, nodes)
+    collective(mgt1, *restore(mgt1, str(tmp_path), "--merge"))
+    assert mgt1.run("nodelist") == mgt1.run("nodelist location.u=present") == "n1\nn2\n"
+
+    # What a colleague has written between the runs is not lost.
+    restore_without_client(mgt1, nodes)
+    mgt1.run("nodeattrib n2,n5 location.u=bob")
+    answer = collective(mgt1, *restore(mgt1, str(tmp_path), "--merge"), rc=PARTIAL)
+    assert "Not undone for n5: changed by others in between" in answer.err, answer
+    assert mgt1.run("nodeattrib n1,n2,n5 location.u").split()[2::3] == ["present", "bob", "backup"]

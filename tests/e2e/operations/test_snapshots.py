@@ -188,6 +188,19 @@ def test_what_etcdctl_has_written_is_restored_as_it_was(single):
     assert len({line.split()[-1] for line in single.run("nodeattrib everything id.index").splitlines()}) == 3
 
 
+def test_the_repetition_of_a_restore_is_known_by_the_contents_of_the_snapshot(single, saved, tmp_path):
+    def task(snapshot, name):
+        shutil.copy(snapshot, tmp_path / name)
+        single.run("nodeattrib n1 info.note=drifted")
+        collective(single, "restore", str(tmp_path / name), "--merge")
+        latest = max(single.world.etcd.list(single.world.key("changes/")), key=lambda key: key.mod_revision)
+        return json.loads(latest.value)["task"]
+    single.run("nodedefine n1")
+    first = task(saved, "a.db")
+    assert task(saved, "b.db") == first
+    assert task(single.etcd_path("snapshots", make(single)), "a.db") != first
+
+
 def test_a_snapshot_of_another_collective(single, saved, world, tmp_path):
     other = world.found()[0]
     assert "uses an external etcd" in refused(other, "snapshot")
