@@ -209,7 +209,8 @@ const struct verb verbs[] = {
 		.max = 2,
 		.help = "Connect this server's confluent to the collective",
 		.details = "\"enable\" lets confluent drive the hardware of this member's nodes, and imports its "
-		"database, or the dump in the folder DIR; \"disable\" lets it run on its own again",
+		"database, or the dump in the folder DIR. If it asks for a side, DIR is /etc/confluent or "
+		"/etc/collective. \"disable\" lets confluent run on its own again",
 		.options =
 			{
 				{'y', "yes", .help = "Do not ask for confirmation"},

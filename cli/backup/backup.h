@@ -4,6 +4,8 @@
 #ifndef CLI_BACKUP_H
 #define CLI_BACKUP_H
 
+#include <stdint.h>
+
 #include "base/err.h"
 #include "base/macros.h"
 #include "cli/frame/verb.h"
@@ -15,8 +17,9 @@ int backup_password(struct call *call, bool twice, char **ret, struct err *err) 
 /* Writes a dump without keys that is marked with DUMP_EXACT. Prints only errors, and returns the exit status.
  * nodes: the names of the only nodes in it; NULL: all. */
 int dump_before_restore(struct call *call, const char *folder, const json *nodes);
-/* The same of the whole database. It needs no quorum, and prints nothing. */
-int dump_exact(struct call *call, const char *folder, struct err *err) MUST_CHECK;
+/* The same of the whole database. It needs no quorum, and prints nothing. ret_revision may be NULL. */
+int dump_exact(
+	struct call *call, const char *folder, int64_t *ret_revision, struct err *err) MUST_CHECK;
 
 struct dump_standalone {
 	/* From confluent's own database; each may be NULL. */

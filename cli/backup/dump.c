@@ -573,7 +573,7 @@ int dump_before_restore(struct call *call, const char *folder, const json *nodes
 	return dump_write(call, &d, folder, request);
 }
 
-int dump_exact(struct call *call, const char *folder, struct err *err)
+int dump_exact(struct call *call, const char *folder, int64_t *ret_revision, struct err *err)
 {
 	CLEANUP(dump_state_done) struct dump_state d = {.files = dump_files_new(false)};
 	json *request = command_request("dump");
@@ -584,6 +584,8 @@ int dump_exact(struct call *call, const char *folder, struct err *err)
 	json_set_bool(dump_files_globals(d.files), DUMP_EXACT, true);
 	rc = rows_answer(call, request, PAUSE_MAX, dump_on_frame, &d, &d.end, err);
 	progress_end();
+	if (rc >= 0 && ret_revision)
+		rc = json_i64(d.end, "revision", ret_revision, err);
 	return rc < 0 ? rc : dump_save(&d, folder, err);
 }
 

@@ -101,7 +101,8 @@ static json *upload_mode(const struct restore_upload *u)
 	const char *name = u->files->view && text_eq(u->mode, "merge") ? "fill" : u->mode;
 	json *mode;
 
-	if (!u->preview && !u->keep_managers && !u->only && !u->deletes && !u->files->config)
+	if (!u->preview && !u->keep_managers && !u->only && !u->deletes && !u->revision &&
+		!u->files->config)
 		return json_new_str(name);
 	mode = json_new_object();
 	json_set_str(mode, "name", name);
@@ -114,6 +115,8 @@ static json *upload_mode(const struct restore_upload *u)
 		json_set_bool(mode, "keep_usergroups", !json_at(u->files->main, "usergroups"));
 	}
 	json_set_str(mode, "only", u->only);
+	if (u->revision)
+		json_set_i64(mode, "revision", u->revision);
 	if (u->deletes)
 		json_set(mode, "deletes", json_clone(u->deletes));
 	return mode;

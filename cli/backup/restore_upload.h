@@ -6,6 +6,7 @@
 #define CLI_RESTORE_UPLOAD_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "cli/frame/verb.h"
 #include "wire/json.h"
@@ -27,6 +28,7 @@ struct restore_upload {
 	bool preview, keep_managers;
 	const char *only;
 	const json *deletes; /* the number of deletions that was confirmed; NULL: any */
+	int64_t revision;    /* if the database is newer, the agent answers "outdated"; 0: any */
 	/* Set by restore_upload(). */
 	json *changes;	  /* of a preview */
 	json *answer;	  /* while it is read */

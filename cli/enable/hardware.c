@@ -135,6 +135,8 @@ static void enable_prepare_import(
 		.call = call,
 		.folder = dump ? dump : HARDWARE_SAVED,
 		.member = state->member,
+		.side = state->facts.side,
+		.agent_folder = state->folder,
 		/* what was saved has no list of members */
 		.of_collective = !dump && !state->tool && !state->facts.archived &&
 				 hardware_folder_has(&state->confluent, "collective"),

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/backup/dump_files.h"
 #include "cli/backup/restore_files.h"
+#include "cli/backup/restore_preview.h"
 #include "cli/backup/restore_upload.h"
 #include "cli/enable/hardware_folder.h"
 #include "cli/frame/commands.h"
@@ -84,10 +85,10 @@ static int import_on_uuid(const json *frame, void *arg)
 	return 0;
 }
 
-/* All members of a confluent collective have the same database, with one UUID. An import writes that last. */
-static bool import_was_done_elsewhere(struct call *call, const struct restore_files *files)
+/* Returns the UUID of the site, which the caller frees, or NULL. */
+static char *import_ask_uuid(struct call *call)
 {
-	CLEANUP(freep) char *uuid = NULL;
+	char *uuid = NULL;
 	CLEANUP(json_freep) json *done = NULL;
 	struct client *client = NULL;
 
@@ -95,7 +96,7 @@ static bool import_was_done_elsewhere(struct call *call, const struct restore_fi
 		(void)!client_request(
 			client, "retrieve", "/uuid", NULL, import_on_uuid, &uuid, &done, NULL);
 	client_free(client);
-	return uuid && text_eq(uuid, json_text(json_at(files->globals, DUMP_UUID)));
+	return uuid;
 }
 
 /* What the collective lacks of a database that another server has imported was removed or corrected since. */
@@ -120,6 +121,34 @@ static int import_skip(const struct hardware_import *import, struct restore_uplo
 			"confluent's former database",
 			(long long)import_count_all(left));
 	return CLI_OK;
+}
+
+/* If the collective has a UUID of its own and some of the nodes, nothing tells whether the rest is new or was removed. */
+static int import_check_doubt(
+	const struct hardware_import *import, const struct restore_upload *real)
+{
+	CLEANUP(restore_upload_done) struct restore_upload upload = *real;
+	CLEANUP(json_freep) json *left = NULL;
+	CLEANUP(json_freep) json *preview = NULL;
+
+	upload.dry_run = true;
+	if (restore_upload(&upload, &left) != CLI_OK)
+		return CLI_FAILED;
+	if (answer_count(json_at(left, "existing"), "nodes") == 0 || import_count_all(left) == 0)
+		return CLI_OK;
+	json_free(TAKE(left));
+	upload.mode = "fill";
+	upload.preview = true;
+	if (restore_upload(&upload, &left) != CLI_OK)
+		return CLI_FAILED;
+	preview = restore_preview(upload.changes);
+	restore_print_changes(import->call->err, preview, false);
+	output_line(import->call->err, "To import these, repeat the command with the argument %s",
+		import->dumped_by->path);
+	output_line(import->call->err, "To leave them out, with %s", import->agent_folder);
+	return command_failed(import->call,
+		"the collective has a part of this database, and the rest may "
+		"have been removed since another server imported it");
 }
 
 static void import_warn(const struct hardware_import *import, size_t unmanaged)
@@ -154,6 +183,7 @@ int hardware_import(struct hardware_import *import)
 		.without_secrets = import->without_secrets,
 		.dry_run = import->dry_run,
 		.offline = import->offline};
+	CLEANUP(freep) char *uuid = NULL;
 	struct err err = {""};
 	bool standalone;
 	int status;
@@ -172,9 +202,14 @@ int hardware_import(struct hardware_import *import)
 		status = hardware_wait_until_writable(import->call);
 	if (status != CLI_OK)
 		return status;
-	if (!standalone && import->dumped_by && !import->offline &&
-		import_was_done_elsewhere(import->call, &files))
+	/* All members of a confluent collective have the same database, with one UUID. An import writes that last. */
+	if (!standalone && import->dumped_by && !import->offline)
+		uuid = import_ask_uuid(import->call);
+	if (uuid && (import->side == SIDE_COLLECTIVE ||
+			    text_eq(uuid, json_text(json_at(files.globals, DUMP_UUID)))))
 		return import_skip(import, &upload);
+	if (uuid && import->side == SIDE_NONE && import_check_doubt(import, &upload) != CLI_OK)
+		return CLI_FAILED;
 	status = restore_upload(&upload, &import->answer);
 	if (status != CLI_OK)
 		return status;

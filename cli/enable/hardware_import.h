@@ -7,6 +7,7 @@
 
 #include <stdint.h>
 
+#include "cli/enable/hardware_plan.h"
 #include "cli/frame/output.h"
 #include "cli/frame/verb.h"
 #include "wire/json.h"
@@ -19,6 +20,8 @@ struct hardware_import {
 	const struct hardware_folder *dumped_by; /* NULL: the folder is not confluent's */
 	const char *member; /* manages the nodes of a standalone server that have no manager */
 	const char *bundle; /* offline: the file of this member, whose keys open its own backups */
+	enum hardware_side side;  /* decides if another server may have imported the database */
+	const char *agent_folder; /* names SIDE_COLLECTIVE */
 	bool of_collective; /* the backup is of a server in a collective, even if it has no members */
 	bool offline;	    /* the dry run can't ask the agent */
 	bool noted;	    /* a dry run has printed the notes */

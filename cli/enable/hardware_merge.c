@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/frame/commands.h"
 #include "model/account_rules.h"
+#include "model/deployment.h"
 #include "plan/backup.h"
 #include "plan/comeback.h"
 
@@ -50,6 +51,52 @@ static const json *index_find(const struct index *index, const char *name)
 static bool same(const json *a, const json *b)
 {
 	return a == b || json_equal(a, b);
+}
+
+/* ---- the record ---- */
+
+static bool area_has_accounts(const struct area *area)
+{
+	return text_starts(area->kind, "user");
+}
+
+static bool shares_secret(const json *before, const json *now)
+{
+	const json *it;
+
+	json_foreach (it, before) {
+		if (json_get(it, "cryptvalue") && same(it, json_get(now, json_name(it))))
+			return true;
+	}
+	return false;
+}
+
+bool hardware_merge_descends(const json *handed_over, const json *confluent)
+{
+	for (const struct area *area = areas; area < areas + ARRAY_SIZE(areas); area++) {
+		CLEANUP(index_done) struct index now = index_of(json_get(confluent, area->name));
+		const json *it;
+
+		json_foreach (it, json_get(handed_over, area->name)) {
+			if (shares_secret(it, index_find(&now, json_name(it))))
+				return true;
+		}
+	}
+	return false;
+}
+
+void hardware_merge_forget_own(json *handed_over, const json *former)
+{
+	for (const struct area *area = areas; area < areas + ARRAY_SIZE(areas); area++) {
+		json *objects = (json *)json_get(handed_over, area->name);
+		const json *next = area_has_accounts(area) ? json_first(objects) : NULL;
+
+		for (const json *it = next; it; it = next) {
+			next = json_next(it);
+			if (!json_get(json_get(former, area->name), json_name(it)))
+				json_remove(objects, json_name(it));
+		}
+	}
 }
 
 /* ---- confluent's changes ---- */
@@ -105,12 +152,21 @@ static bool same_state(const json *a, const json *b)
 	return state_is_part_of(a, b) && state_is_part_of(b, a);
 }
 
-/* True: the attribute is as confluent has it. `o` has one object of each side. */
+/* True: the attribute is as confluent has it. `o` has one object of each side; the collective may lack it. */
 static bool takes(const struct hardware_sides *o, const char *name, bool state, bool only_state)
 {
+	const json *now = json_get(o->confluent, name);
+	const bool changed = !same(json_get(o->handed_over, name), now);
+
+	/* The collective may have revoked a key that confluent has merely kept. */
+	if (text_eq(name, APIKEY_HASH) || text_eq(name, APIKEY_SEALED))
+		return state && changed;
 	if (comeback_is_state(name))
 		return state;
-	return !only_state && !same(json_get(o->handed_over, name), json_get(o->confluent, name));
+	/* `disable` itself sets the roles of the site's own, after it has made the record. */
+	if (text_eq(name, "role") && o->former && same(json_get(o->former, name), now))
+		return false;
+	return !only_state && (changed || !o->collective);
 }
 
 static json *merge_object(const struct hardware_sides *o, bool only_state)
@@ -131,13 +187,16 @@ static json *merge_object(const struct hardware_sides *o, bool only_state)
 	return merged;
 }
 
-static json *merge_area(const struct hardware_sides *sides, const char *area, bool only_state)
+static json *merge_area(
+	const struct hardware_sides *sides, const struct area *area, bool only_state)
 {
 	const json *base = sides->handed_over ? sides->handed_over : sides->collective;
-	CLEANUP(index_done) struct index before = index_of(json_get(base, area));
-	CLEANUP(index_done) struct index former = index_of(json_get(sides->former, area));
-	CLEANUP(index_done) struct index confluent = index_of(json_get(sides->confluent, area));
-	CLEANUP(index_done) struct index collective = index_of(json_get(sides->collective, area));
+	CLEANUP(index_done) struct index before = index_of(json_get(base, area->name));
+	CLEANUP(index_done) struct index former = index_of(json_get(sides->former, area->name));
+	CLEANUP(index_done)
+	struct index confluent = index_of(json_get(sides->confluent, area->name));
+	CLEANUP(index_done)
+	struct index collective = index_of(json_get(sides->collective, area->name));
 	json *merged = json_new_object();
 
 	for (size_t i = 0; i < collective.n; i++) {
@@ -154,10 +213,14 @@ static json *merge_area(const struct hardware_sides *sides, const char *area, bo
 	}
 	for (size_t i = 0; i < confluent.n && !only_state; i++) {
 		const char *name = json_name(confluent.at[i]);
+		const struct hardware_sides o = {
+			.handed_over = index_find(&before, name), .confluent = confluent.at[i]};
 
-		if (!index_find(&collective, name) &&
-			!same(index_find(&before, name), confluent.at[i]))
-			json_set(merged, name, json_clone(confluent.at[i]));
+		/* To delete an account is to revoke it. */
+		if (index_find(&collective, name) || (o.handed_over && area_has_accounts(area)))
+			continue;
+		if (!same(o.handed_over, o.confluent))
+			json_set(merged, name, merge_object(&o, false));
 	}
 	return merged;
 }
@@ -167,7 +230,7 @@ json *hardware_merge(const struct hardware_sides *sides, bool only_state)
 	json *merged = json_new_object();
 
 	for (size_t i = 0; i < ARRAY_SIZE(areas); i++)
-		json_set(merged, areas[i].name, merge_area(sides, areas[i].name, only_state));
+		json_set(merged, areas[i].name, merge_area(sides, &areas[i], only_state));
 	return merged;
 }
 

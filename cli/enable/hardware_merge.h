@@ -3,6 +3,7 @@
  *
  * A change is a difference between two dumps of confluent, so whatever `disable` has left out or held back is none. Each attribute
  * counts alone, except for the deployment state of a node: it describes one machine, and comes from one side as a whole.
+ * A key comes from confluent only if that has changed it, and an account that the collective has deleted never does.
  */
 #ifndef CLI_HARDWARE_MERGE_H
 #define CLI_HARDWARE_MERGE_H
@@ -20,6 +21,11 @@ struct hardware_sides {
 	const json *collective;
 };
 
+/* True: confluent's database is certainly the one that was handed over, and not the copy of another server. Each `disable`
+ * encrypts the secrets with new nonces, so one equal ciphertext proves that. */
+bool hardware_merge_descends(const json *handed_over, const json *confluent);
+/* Removes the accounts that were confluent's own, so that they count as its changes. */
+void hardware_merge_forget_own(json *handed_over, const json *former);
 /* Returns the objects that confluent has changed, as the rows of a restore's preview. The caller frees them. */
 json *hardware_merge_changes(const struct hardware_sides *sides);
 /* Returns the collective's database with confluent's changes. The caller frees it. only_state: only with those of a node's

@@ -26,7 +26,8 @@ bool hardware_plan_is_unfinished(const struct hardware_facts *f)
 enum switchover_phase hardware_plan_former_phase(
 	const struct hardware_facts *f, const struct hardware_markers *markers)
 {
-	const bool imported = markers->imported || f->key || f->archived;
+	const bool imported = markers->imported || f->key || f->archived ||
+			      (markers->kept && f->member && f->withdrawn);
 
 	if (!imported && (markers->enabling || markers->importing))
 		return PHASE_IMPORTING;

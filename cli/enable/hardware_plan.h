@@ -36,6 +36,7 @@ struct hardware_markers {
 	bool enabling;	/* `enable` has not finished */
 	bool importing; /* nor has its import */
 	bool imported;
+	bool kept; /* `disable` has once handed a database over, perhaps of another collective */
 };
 
 struct hardware_facts {

@@ -22,6 +22,9 @@
 #define RECORD_COLLECTIVE RECORD "/collective"
 #define RECORD_CONFLUENT  RECORD "/confluent"
 
+#define ATTEMPTS 10
+#define OUTDATED (HARDWARE_DIVERGED + 1) /* the collective has changed since it was read */
+
 /* ---- the record ---- */
 
 int hardware_record_forget(struct err *err)
@@ -36,7 +39,7 @@ int hardware_record_collective(const struct hardware_state *state, struct err *e
 	int rc = file_make_folder(RECORD_CONFLUENT, 0700, err);
 
 	if (rc == 0)
-		rc = dump_exact(state->call, RECORD_COLLECTIVE, err);
+		rc = dump_exact(state->call, RECORD_COLLECTIVE, NULL, err);
 	if (rc == 0)
 		rc = file_sync_folder(RECORD, err);
 	return rc == 0 ? file_sync_folder(RECORD "/..", err) : rc;
@@ -76,7 +79,8 @@ struct comparison {
 	const struct hardware_state *state;
 	struct restore_files handed_over, former, confluent, collective;
 	struct hardware_sides sides;
-	json *changes; /* of confluent; NULL: there is no record */
+	json *changes;	  /* of confluent; NULL: there is no record, or it is of other databases */
+	int64_t revision; /* of `collective` */
 };
 
 static void comparison_done(struct comparison *c)
@@ -88,18 +92,26 @@ static void comparison_done(struct comparison *c)
 	json_free(c->changes);
 }
 
-/* A confluent that was set up anew has not deleted what was handed over. */
+/* A database that was set up anew has not deleted what was handed over. uuid: that of `before`, or NULL. */
+static bool continues(
+	const struct restore_files *now, const struct restore_files *before, const char *uuid)
+{
+	return (!uuid || text_eq(uuid, uuid_of(now))) && (now->n_nodes > 0 || before->n_nodes == 0);
+}
+
+/* A confluent that joins another gets that one's database, which may be older than its own record. */
 static bool comparison_read_record(struct comparison *c)
 {
-	const char *uuid;
-
 	if (restore_files_read(&c->handed_over, RECORD_CONFLUENT, NULL) < 0 ||
 		restore_files_read(&c->former, RECORD_COLLECTIVE, NULL) < 0)
 		return false;
-	uuid = json_text(json_at(c->handed_over.main, DUMP_UUID));
-	if (uuid)
-		return text_eq(uuid, uuid_of(&c->confluent));
-	return c->confluent.n_nodes > 0 || c->handed_over.n_nodes == 0;
+	/* The users of a fed confluent are imported together with its UUID. */
+	if (!uuid_of(&c->former))
+		hardware_merge_forget_own(c->handed_over.main, c->former.main);
+	return continues(&c->confluent, &c->handed_over,
+		       json_text(json_at(c->handed_over.main, DUMP_UUID))) &&
+	       (json_count(c->confluent.members) < 2 ||
+		       hardware_merge_descends(c->handed_over.main, c->confluent.main));
 }
 
 static int comparison_begin(struct comparison *c, struct err *err)
@@ -125,12 +137,24 @@ static int comparison_read_collective(struct comparison *c, struct err *err)
 	int rc;
 
 	hardware_forget_dump();
-	rc = dump_exact(c->state->call, HARDWARE_DUMP, err);
+	restore_files_done(&c->collective);
+	c->collective = (struct restore_files){};
+	rc = dump_exact(c->state->call, HARDWARE_DUMP, &c->revision, err);
 	if (rc == 0)
 		rc = restore_files_read(&c->collective, HARDWARE_DUMP, err);
 	hardware_forget_dump();
 	c->sides.collective = c->collective.main;
 	return rc;
+}
+
+static bool comparison_is_same_collective(const struct comparison *c)
+{
+	return continues(&c->collective, &c->former, uuid_of(&c->former));
+}
+
+static bool comparison_lacks_uuid(const struct comparison *c)
+{
+	return uuid_of(&c->confluent) && !uuid_of(&c->collective);
 }
 
 static void print_rows(FILE *out, const char *heading, const json *rows)
@@ -163,7 +187,7 @@ static struct restore_files comparison_merge(const struct comparison *c, bool on
 		.globals = json_new_object()};
 
 	json_set_bool(files.globals, DUMP_EXACT, true);
-	if (!c->changes && !only_state)
+	if ((!c->changes && !only_state) || comparison_lacks_uuid(c))
 		json_set_str(files.globals, DUMP_UUID, uuid_of(&c->confluent));
 	files.groups = answer_sorted(json_get(files.main, "nodegroups"), &files.n_groups);
 	files.nodes = answer_sorted(json_get(files.main, "nodes"), &files.n_nodes);
@@ -192,22 +216,21 @@ static int comparison_preview(
 	return status;
 }
 
-/* missing: the preview with all of confluent's changes. It limits the deletions, so a node that is defined meanwhile stays. */
-static int comparison_restore(
-	const struct comparison *c, const struct restore_files *files, const json *missing)
+static int comparison_restore(const struct comparison *c, const struct restore_files *files)
 {
 	CLEANUP(restore_upload_done) struct restore_upload upload = upload_of(c, files);
-	CLEANUP(json_freep) json *preview = restore_preview(missing);
 	CLEANUP(json_freep) json *answer = NULL;
 	FILE *out = c->state->call->err;
 
-	upload.deletes = json_at(preview, "deletes");
+	upload.revision = c->revision;
 	upload.keep_managers = !c->changes;
 	upload.managed_elsewhere = json_get(c->collective.main, "nodes");
 	if (json_count(c->confluent.members) < 2)
 		upload.manager = c->state->member;
 	if (restore_upload(&upload, &answer) != CLI_OK)
 		return CLI_FAILED;
+	if (answer_is_set(answer, "outdated"))
+		return OUTDATED;
 	if (!json_text(json_at(answer, "undo")))
 		return CLI_OK;
 	output_print_lines(out, "", json_at(answer, "notes"), "");
@@ -224,7 +247,7 @@ static int comparison_follow_side(const struct comparison *c, const json *missin
 
 	if (only_state || !c->changes)
 		hardware_merge_revoke(&c->sides, missing, files.main);
-	return comparison_restore(c, &files, missing);
+	return comparison_restore(c, &files);
 }
 
 static int comparison_refuse(const struct comparison *c, const json *undone, const json *missing)
@@ -238,6 +261,9 @@ static int comparison_refuse(const struct comparison *c, const json *undone, con
 		c->changes
 			? "Both confluent and the collective have changed since 'hardware disable'."
 			: "The databases differ, and there is no record of which one has changed.");
+	if (!c->changes && json_count(c->confluent.members) > 1)
+		output_line(out, "If this confluent has joined another server's, run the command "
+				 "there first, and then drop the changes here.");
 	output_line(out, "To apply confluent's changes: collective hardware enable%s %s", feed,
 		c->state->confluent.path);
 	output_line(out, "To drop them: collective hardware enable%s %s", feed, c->state->folder);
@@ -260,7 +286,7 @@ static int comparison_decide(const struct comparison *c)
 		return CLI_OK;
 	if (!c->changes || hardware_merge_diverges(undone, c->changes, missing))
 		return comparison_refuse(c, undone, missing);
-	return comparison_restore(c, &merged, missing);
+	return comparison_restore(c, &merged);
 }
 
 int hardware_return(const struct hardware_state *state)
@@ -270,11 +296,26 @@ int hardware_return(const struct hardware_state *state)
 
 	if (comparison_begin(&c, &err) < 0)
 		return command_failed(state->call, err.text);
-	if (c.changes && !json_first(c.changes))
+	/* This needs no quorum: the member's cache will do. */
+	if (c.changes && !json_first(c.changes) && comparison_read_collective(&c, NULL) == 0 &&
+		comparison_is_same_collective(&c) && !comparison_lacks_uuid(&c))
 		return CLI_OK;
-	if (hardware_wait_until_writable(state->call) != CLI_OK)
-		return CLI_FAILED;
-	if (comparison_read_collective(&c, &err) < 0)
-		return command_failed(state->call, err.text);
-	return comparison_decide(&c);
+	for (int i = 0; i < ATTEMPTS; i++) {
+		int status;
+
+		if (hardware_wait_until_writable(state->call) != CLI_OK)
+			return CLI_FAILED;
+		if (comparison_read_collective(&c, &err) < 0)
+			return command_failed(state->call, err.text);
+		if (!comparison_is_same_collective(&c)) {
+			json_free(TAKE(c.changes));
+			c.sides.handed_over = c.sides.former = NULL;
+		}
+		status = comparison_decide(&c);
+		if (status != OUTDATED)
+			return status;
+	}
+	return command_failed(state->call,
+		"the collective keeps changing during the comparison, "
+		"so nothing was written: let running deployments finish");
 }

@@ -9,6 +9,8 @@
  *     of confluent's changes
  *     both, or there is no record         prints the differences, unless it names a side
  *
+ * The record counts only if both databases still descend from the ones in it.
+ *
  * The agent does the comparing, with previews of a restore, because only it can decrypt secrets. The collective moves nodes by
  * itself, so a manager is no reason to refuse.
  */

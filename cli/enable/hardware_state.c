@@ -142,9 +142,9 @@ static int state_read_phase(struct hardware_state *state, struct err *err)
 	CLEANUP(freep) char *kept = file_join(state->confluent.path, CONFLUENT_ARCHIVE ".1");
 	const struct hardware_markers markers = {.enabling = file_exists(PHASE_FILE_FORMER),
 		.importing = file_exists(FORMER_IMPORTING),
-		.imported = state_has(state, FORMER_IMPORTED) ||
-			    state_has(state, HARDWARE_FORMER_KEY) ||
-			    (state->facts.member && file_exists(kept))};
+		.imported =
+			state_has(state, FORMER_IMPORTED) || state_has(state, HARDWARE_FORMER_KEY),
+		.kept = file_exists(kept)};
 	struct phase_file stored;
 	int rc = phase_file_read(state->folder, &stored, err);
 

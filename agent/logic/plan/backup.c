@@ -395,6 +395,7 @@ void backup_join(struct backup *backup, const char *group)
 
 struct pinning {
 	size_t prefix_len;
+	bool state;
 	uint64_t sum;
 };
 
@@ -402,15 +403,16 @@ static void pin_add(const char *key, size_t len UNUSED, int64_t mod, bool usable
 {
 	struct pinning *p = arg;
 
-	if (!comeback_is_state(key + p->prefix_len))
+	if (p->state || !comeback_is_state(key + p->prefix_len))
 		p->sum += (uint64_t)mod * (uint64_t)mod;
 }
 
-/* A checksum of the revisions of an object's keys. The deployment state is decided when the object is written. */
-static uint64_t pin_of(const struct db *db, bool node, const char *name)
+/* A checksum of the revisions of an object's keys. */
+static uint64_t pin_of(const struct db *db, bool node, const struct backup_object *object)
 {
-	CLEANUP(freep) char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, name);
-	struct pinning p = {.prefix_len = strlen(prefix), .sum = 1};
+	CLEANUP(freep)
+	char *prefix = xasprintf("%s%s/", node ? KEY_NODES : KEY_GROUPS, object->name);
+	struct pinning p = {.prefix_len = strlen(prefix), .state = object->pins_state, .sum = 1};
 
 	db_each_key(db, prefix, pin_add, &p);
 	return p.sum;
@@ -420,13 +422,15 @@ void backup_pin(struct backup *backup, const struct db *db, bool changes)
 {
 	if (!backup->present)
 		return;
-	backup->present->pin = pin_of(db, backup->of_node, backup->present->name);
+	/* In the other modes, the deployment state is decided when the object is written. */
+	backup->present->pins_state = backup_is_present(backup);
+	backup->present->pin = pin_of(db, backup->of_node, backup->present);
 	backup->present->pin_matters = changes;
 }
 
 bool backup_is_stale(const struct db *db, const struct backup_object *object, bool node)
 {
-	return object->pin && object->pin != pin_of(db, node, object->name);
+	return object->pin && object->pin != pin_of(db, node, object);
 }
 
 /* ---- values ---- */

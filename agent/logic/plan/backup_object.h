@@ -40,6 +40,7 @@ struct backup_object {
 	bool selected; /* by backup_select() */
 	bool differs;  /* the plan has made a unit for it */
 	uint64_t pin;  /* see backup_pin(); 0: none */
+	bool pins_state;
 	bool pin_matters;
 	/* If it needs several units: */
 	bool begun;	   /* one was applied */

@@ -15,7 +15,8 @@
  *     {…,"step":"await","revision":TEXT}                        {"status":"current"}
  *
  * "mode" may be {"name":…,"preview":false,"only":NODERANGE,"keep_managers":false,"config":false,"strict":false,
- * "keep_users":false,"keep_usergroups":false,"deletes":N}.
+ * "keep_users":false,"keep_usergroups":false,"deletes":N,"revision":TEXT}.
+ * If the database is no longer at that revision, `commit` answers {"outdated":true}.
  * A preview is a dry run that sends {"changes":[{"kind":…,"name":…,"change":…},…]} before its answer.
  *
  * The happy path: `begin` unlocks the keys on the worker thread. Each `add` parses and checks some objects.
@@ -109,6 +110,7 @@ struct restore {
 	size_t measured, space; /* of backup_measure() */
 	bool summarized;	/* the summaries have all changes */
 	bool changed;		/* a node, group or account was written */
+	int64_t revision;	/* at which the database has to be; 0: any */
 	uint64_t deletes;	/* the most objects that may be deleted */
 	json *changes;		/* of a preview, not sent yet; NULL: none */
 	size_t changes_bytes;
@@ -442,6 +444,7 @@ static int restore_read_options(struct restore *r, const json *mode, struct err 
 		json_bool_or(object, "keep_usergroups", false, &r->reader.keeps_usergroups, err) <
 			0 ||
 		json_u64_or(object, "deletes", UINT64_MAX, &r->deletes, err) < 0 ||
+		json_i64_or(object, "revision", 0, &r->revision, err) < 0 ||
 		json_str_or(object, "only", NULL, &only, err) < 0)
 		return -EINVAL;
 	if ((only && r->mode != BACKUP_MERGE && r->mode != BACKUP_FILL) ||
@@ -792,6 +795,10 @@ static void restore_on_checked(struct restore *r, const struct db *db)
 	const char *const *names;
 	struct err err = {""};
 
+	if (r->revision && r->revision != db_revision(db)) {
+		command_reply(r->cmd, json_new_object_with("outdated", json_new_bool(true)));
+		return;
+	}
 	if (backup_problem_count(r->backup) > 0) {
 		command_reply(r->cmd, restore_report_problems(r->backup));
 		return;

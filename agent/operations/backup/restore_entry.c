@@ -378,6 +378,9 @@ void restore_entry_read(struct restore_reader *reader, bool node, const char *na
 			read_under_stored_name(&r, entry, it);
 		}
 	}
+	/* Whatever is written from now on is newer still. */
+	if (backup_is_present(reader->backup) && reader->db)
+		backup_pin(reader->backup, reader->db, true);
 }
 
 void restore_entry_check_keys(const struct restore_reader *reader)

@@ -13,7 +13,7 @@ from harness import EVENTUALLY
 from harness.base.disk import disks  # noqa: F401 (a fixture)
 from harness.base.paths import TOP
 from harness.base.wait import wait_until
-from harness.confluent.following_services import FollowingServices
+from harness.confluent.following_services import DUMP, UUID, FollowingServices
 from harness.confluent.services import AGENT, CONFLUENT
 from harness.etcd import detached
 from harness.member.backup import collective
@@ -24,6 +24,7 @@ from harness.network.networks import Namespaces
 pytestmark = pytest.mark.needs("root")
 
 PASSWORD = "secret.hardwaremanagementpassword"
+OTHER_UUID = "0c011ec7-0000-4000-8000-000000000004"
 
 
 def shipped(name):
@@ -111,8 +112,8 @@ def test_what_confluent_has_done_alone_comes_into_the_collective(new_site, reque
     assert "deployment.apiarmed" not in values(mgt1, "n1")
 
 
-@pytest.mark.takes(60)
-def test_two_servers_return_in_turn_and_a_conflict_changes_nothing(new_site, request):
+def two_servers(new_site, request):
+    """Both follow, in a collective with a third member, which is returned first."""
     site = new_site(network=Namespaces(), confluent=None)
     head = site.found()[0]
     (sn1, first), (sn2, second) = (beside_confluent(site, request, name) for name in ("sn1", "sn2"))
@@ -121,6 +122,72 @@ def test_two_servers_return_in_turn_and_a_conflict_changes_nothing(new_site, req
         collective(server, "join", head.server, "-i", head.invite(server.title, "-n"), "--discard")
     head.run("nodedefine n1,n2")
     furnish(head)
+    return head, (sn1, first), (sn2, second)
+
+
+def in_confluents_collective(server):
+    pathlib.Path(server.path("cfg", "members.json")).write_text('{"sn1": {}, "sn2": {}}', "ascii")
+
+
+@pytest.mark.takes(60)
+def test_a_confluent_that_has_joined_another_brings_back_nothing(new_site, request):
+    head, (sn1, first), (sn2, second) = two_servers(new_site, request)
+    wait_until(lambda: "dave" in keys(sn1), "sn1 to have the database")
+    first.hardware("disable", "--yes")
+    ask(head, "delete", "/users/carol")
+    head.run("nodedefine later")
+    wait_until(lambda: "later" in sn2.run("nodelist"), "sn2 to have the changes")
+    second.hardware("disable", "--yes")
+    with database_of(sn1, sn2):
+        in_confluents_collective(sn1)
+        in_confluents_collective(sn2)
+
+    rc, said = enable(sn2)
+    assert rc == 1 and "later: deleted" in said and "carol: created" in said and "run the command there first" in said
+    assert PASSWORD not in said
+    assert enable(sn1)[0] == 0
+    assert enable(sn2, "/etc/collective")[0] == 0
+    assert "later" in head.run("nodelist") and keys(head) == {"bob": "bob's", "dave": "dave's"}
+
+    # An emptied collective has not deleted what was handed over.
+    first.hardware("disable", "--yes")
+    head.run("noderemove everything")
+    rc, said = enable(sn1)
+    assert rc == 1 and "no record" in said
+    assert enable(sn1, "/etc/confluent")[0] == 0
+    assert sn1.run("nodelist").split() == ["gone", "later", "n1", "n2"]
+
+
+@pytest.mark.takes(20)
+def test_the_users_of_a_fed_confluent_are_imported_after_a_disable(new_site, request):
+    mgt1, services = beside_confluent(new_site(network=Namespaces(), confluent=None), request, "mgt1")
+    pathlib.Path(mgt1.path("cfg", "globals")).touch()
+    os.remove(os.path.join(mgt1.home, "tools", "confluentdbutil"))
+    services.hardware("enable", "--yes")
+    assert not keys(mgt1)
+    services.install_dbutil(DUMP)
+    services.hardware("disable", "--yes")
+    rc, said = enable(mgt1)
+    assert rc == 0 and UUID in said and keys(mgt1) == {"alice": None}
+
+
+def test_newer_data_is_not_restored_over_a_later_change(new_site):
+    mgt1 = new_site(confluent=None).found()[0]
+
+    def delete_all(**mode):
+        session = mgt1.ask("restore", step="begin", mode={"name": "present", **mode})["session"]
+        return mgt1.ask("restore", step="commit", session=session)
+
+    mgt1.run("nodedefine n1")
+    revision = delete_all()["revision"]
+    mgt1.run("nodedefine n2")
+    assert delete_all(revision=revision) == {"outdated": True}
+    assert mgt1.run("nodelist") == "n2\n"
+
+
+@pytest.mark.takes(60)
+def test_two_servers_return_in_turn_and_a_conflict_changes_nothing(new_site, request):
+    head, (sn1, first), (sn2, second) = two_servers(new_site, request)
     for server, services in ((sn1, first), (sn2, second)):
         wait_until(lambda s=server: "dave" in keys(s), f"{server.title} to have the database")
         services.hardware("disable", "--yes")
@@ -186,12 +253,16 @@ def test_after_a_disable_of_the_last_release_a_difference_needs_a_decision(new_s
 
 
 @pytest.mark.takes(25)
-def test_a_later_server_does_not_import_what_was_removed(new_site, request):
+@pytest.mark.parametrize("own_uuid", [False, True])
+def test_a_later_server_does_not_import_what_was_removed(new_site, request, own_uuid):
     site = new_site(network=Namespaces(), confluent=None)
     head = site.found()[0]
+    if own_uuid:
+        session = head.ask("restore", step="begin", mode="add", uuid=OTHER_UUID)["session"]
+        assert head.ask("restore", step="commit", session=session)["changed"]
     servers = [beside_confluent(site, request, name) for name in ("sn1", "sn2")]
     for server, services in servers:
-        pathlib.Path(server.path("cfg", "members.json")).write_text('{"sn1": {}, "sn2": {}}', "ascii")
+        in_confluents_collective(server)
         services.systemctl("stop", CONFLUENT)
         subprocess.run([*server.enter, "mkdir", "-p", "-m", "700", "/etc/collective/cfg"], check=True)
         server.start()
@@ -201,6 +272,9 @@ def test_a_later_server_does_not_import_what_was_removed(new_site, request):
     sn1.run("noderemove n2")
     ask(sn1, "delete", "/users/alice")
     rc, said = enable(sn2)
+    if own_uuid:
+        assert rc == 1 and "n2: created" in said and "alice: created" in said
+        rc, said = enable(sn2, "/etc/collective")
     assert rc == 0 and "counts as removed since: 2 of" in said
     assert sn2.run("nodelist").split() == ["n1"] and not keys(sn2)
 

@@ -235,6 +235,10 @@ static const struct {
 	{"disabled", {OWN, .member = true, .withdrawn = true}, {.imported = true}, PHASE_DISABLED},
 	{"an interrupted return", {FED, .member = true}, {.enabling = true, .imported = true},
 		PHASE_RETURNING},
+	{"disabled after an import without confluentdbutil",
+		{OWN, .member = true, .withdrawn = true}, {.kept = true}, PHASE_DISABLED},
+	{"gone back once, and now in a new collective", {OWN, .member = true}, {.kept = true},
+		PHASE_OWN},
 	{"a first enable that was taken back", {OWN, .withdrawn = true}, {}, PHASE_OWN},
 };
 

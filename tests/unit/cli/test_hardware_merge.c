@@ -29,6 +29,8 @@ static json *database(const char *area, const char *objects)
 
 #define ARMED	  "'deployment.apiarmed':'once','deployment.pendingprofile':'alma9'"
 #define INSTALLED "'deployment.profile':'alma9'"
+#define KEY	  "'crypted.selfapikey':1"
+#define LOCK	  "'deployment.lock':'locked'"
 
 /* Each side has the objects of one area. `dropping` is the result if the collective's side is named. */
 static const struct {
@@ -71,6 +73,19 @@ static const struct {
 		"{'u':{'secret.apikey':2}}"},
 	{"a key that either may have revoked", "users", NULL, NULL, "{'u':{'secret.apikey':1}}",
 		"{'u':{'secret.apikey':2}}", "{'u':{}}", "{'u':{}}"},
+	{"a user that the collective has deleted", "users", "{'u':{'cryptpass':1}}",
+		"{'u':{'cryptpass':1}}", "{'u':{'cryptpass':1,'a':1}}", "{}", "{}", "{}"},
+	{"a role that disable has set", "users", "{'u':{'role':'Stub'}}", "{'u':{'role':'Ops'}}",
+		"{'u':{'role':'Ops'}}", "{'u':{'role':'Monitor'}}", "{'u':{'role':'Monitor'}}",
+		"{'u':{'role':'Monitor'}}"},
+	{"a lock brings no revoked key", "nodes", "{'n':{" KEY "}}", "{'n':{" KEY "}}",
+		"{'n':{" KEY "," LOCK "}}", "{'n':{}}", "{'n':{" LOCK "}}", "{'n':{}}"},
+	{"nor does a node that was deleted", "nodes", "{'n':{'a':1," KEY "}}",
+		"{'n':{'a':1," KEY "}}", "{'n':{'a':1," KEY "," LOCK "}}", "{}",
+		"{'n':{'a':1," LOCK "}}", "{}"},
+	{"the key of an installation", "nodes", "{'n':{}}", "{'n':{}}",
+		"{'n':{" KEY "," INSTALLED "}}", "{'n':{}}", "{'n':{" KEY "," INSTALLED "}}",
+		"{'n':{" KEY "," INSTALLED "}}"},
 };
 
 START_TEST(confluents_changes_are_applied_or_dropped)
@@ -114,6 +129,34 @@ START_TEST(changes_are_listed_by_object)
 }
 END_TEST
 
+#define SECRETS(a, b)                                                                              \
+	"{'n':{'x':{'value':1},'a':{'cryptvalue':'" a "'},'b':{'cryptvalue':'" b "'}}}"
+
+START_TEST(only_an_equal_ciphertext_proves_the_descent)
+{
+	CLEANUP(json_freep) json *handed_over = database("nodes", SECRETS("1", "2"));
+	CLEANUP(json_freep) json *changed = database("nodes", SECRETS("3", "2"));
+	CLEANUP(json_freep) json *joined = database("nodes", SECRETS("3", "4"));
+
+	ck_assert(hardware_merge_descends(handed_over, changed));
+	ck_assert(!hardware_merge_descends(handed_over, joined));
+}
+END_TEST
+
+START_TEST(confluents_own_accounts_were_not_handed_over)
+{
+	CLEANUP(json_freep)
+	json *record =
+		parse("{'nodes':{'n':{}},'users':{'a':{},'b':{},'c':{}},'usergroups':{'g':{}}}");
+	CLEANUP(json_freep) json *former = database("users", "{'b':{}}");
+	CLEANUP(json_freep)
+	json *wanted = parse("{'nodes':{'n':{}},'users':{'b':{}},'usergroups':{}}");
+
+	hardware_merge_forget_own(record, former);
+	ck_assert(json_equal(record, wanted));
+}
+END_TEST
+
 #define NODE(name) "{'kind':'node','name':'" name "'}"
 
 /* Confluent has changed the nodes a and b, and the collective lacks the change of b. */
@@ -147,6 +190,8 @@ static Suite *suite(void)
 	tcase_add_loop_test(
 		t, confluents_changes_are_applied_or_dropped, 0, (int)ARRAY_SIZE(merges));
 	tcase_add_test(t, changes_are_listed_by_object);
+	tcase_add_test(t, only_an_equal_ciphertext_proves_the_descent);
+	tcase_add_test(t, confluents_own_accounts_were_not_handed_over);
 	tcase_add_loop_test(t, changes_that_came_from_confluent_are_not_the_collectives, 0,
 		(int)ARRAY_SIZE(divergences));
 	suite_add_tcase(s, t);

@@ -555,6 +555,24 @@ START_TEST(a_pinned_node_keeps_what_is_changed_meanwhile)
 }
 END_TEST
 
+START_TEST(newer_data_does_not_overwrite_a_deployment_that_ends_meanwhile)
+{
+	WORLD(w, m);
+	struct backup *backup = backup_new(BACKUP_PRESENT);
+	CLEANUP(plan_freep) struct plan *plan = NULL;
+
+	make_nodes(&w, &m, "n1", NULL);
+	ck_assert(backup_node(backup, "n1"));
+	backup_value(backup, "deployment.pendingprofile", BACKUP_VALUE, "el9", 3);
+	backup_pin(backup, m.db, true);
+	plan = plan_of(backup, m.db);
+	world_put(&w, "nodes/n1/deployment.profile", "el9");
+	world_run(&w, &m, plan);
+	assert_key(&w, "nodes/n1/deployment.profile", "el9");
+	assert_key(&w, "nodes/n1/deployment.pendingprofile", NULL);
+}
+END_TEST
+
 START_TEST(an_abandoned_restore_frees_its_memory)
 {
 	CLEANUP(db_freep) struct db *db = db_new(1);
@@ -625,6 +643,7 @@ static Suite *backup_suite(void)
 	tcase_add_test(tc, changes_during_a_restore_are_found);
 	tcase_add_test(tc, objects_made_meanwhile_are_not_overwritten);
 	tcase_add_loop_test(tc, a_pinned_node_keeps_what_is_changed_meanwhile, 0, 8);
+	tcase_add_test(tc, newer_data_does_not_overwrite_a_deployment_that_ends_meanwhile);
 	tcase_add_test(tc, an_abandoned_restore_frees_its_memory);
 	tcase_add_test(tc, only_keys_that_differ_are_written);
 	tcase_add_test(tc, only_changed_objects_are_counted);
