@@ -56,12 +56,12 @@ int hardware_record_confluent(const struct hardware_state *state, struct err *er
 	CLEANUP(buf_wipe) struct buf text = BUF_INIT(DUMP_MAIN_MAX);
 	int rc = hardware_folder_dump_next(&state->confluent, state->tool, HARDWARE_DUMP, err);
 
-	/* If this fails, it fails for `enable`, too, which warns of it. */
-	if (rc == 0)
+	if (rc == 0) {
+		/* If this fails, it fails for `enable`, too, which warns of it. */
 		(void)!hardware_add_inherited(
 			&state->confluent, HARDWARE_NEXT, HARDWARE_DUMP, NULL);
-	if (rc == 0)
 		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);
+	}
 	hardware_forget_dump();
 	if (rc < 0)
 		return rc;
