@@ -23,7 +23,7 @@ static void wait_at_gate(const char *name)
 	if (connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
 		send(fd, name, strlen(name), MSG_NOSIGNAL) > 0) {
 		while (recv(fd, &byte, 1, 0) < 0 && errno == EINTR)
-			continue;
+			;
 	}
 	close(fd);
 }

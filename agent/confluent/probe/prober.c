@@ -403,7 +403,7 @@ static struct networks *prober_list_members(const struct prober *p)
 	unsigned n = roster_list(member_roster(p->member), 0, member_compare, all, ROSTER_MAX);
 	uint32_t self = UINT32_MAX;
 
-	n = MIN(n, (unsigned)ROSTER_MAX);
+	assert(n <= ROSTER_MAX);
 	for (unsigned i = 0; i < n; i++) {
 		names[i] = all[i]->name;
 		if (text_eq(names[i], member_name(p->member)))

@@ -269,9 +269,9 @@ static void batch_free(void *data)
 static void round_take_result(
 	struct round *r, struct reach_round *facts, struct bmc *bmc, const struct probe *probe)
 {
-	char subnet[BMC_SUBNET_MAX];
-
 	if (probe->addresses.n && !probe->addresses.late) {
+		char subnet[BMC_SUBNET_MAX];
+
 		bmc->addresses = probe->addresses;
 		bmc_subnet(&bmc->endpoint, &bmc->addresses, BMC_NARROW, subnet);
 		r->found_stray |= !text_eq(subnet, bmc->network->subnet);

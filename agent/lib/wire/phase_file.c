@@ -58,11 +58,13 @@ int phase_file_lock(const char *folder, struct err *err)
 
 void phase_file_unfinished(const char *folder, struct phase_file *ret)
 {
-	CLEANUP(closep) int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const bool running = flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK;
 
 	*ret = (struct phase_file){};
-	if (flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
-		return;
-	if (phase_file_read(folder, ret, NULL) == -ENOENT && file_exists(PHASE_FILE_FORMER))
+	if (!running && phase_file_read(folder, ret, NULL) == -ENOENT &&
+		file_exists(PHASE_FILE_FORMER))
 		snprintf(ret->command, sizeof(ret->command), "collective hardware enable");
+	if (fd >= 0)
+		close(fd);
 }

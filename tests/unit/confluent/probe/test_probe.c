@@ -123,7 +123,7 @@ static struct networks *divide(struct networks *former)
 	struct networks *all = networks_new((const char *[]){"mgt1", "mgt2", "mgt3"}, 3, 0);
 
 	while (!networks_collect(all, db, former, false))
-		continue;
+		;
 	networks_divide(all);
 	networks_inherit(all, former, &fresh);
 	networks_free(former);

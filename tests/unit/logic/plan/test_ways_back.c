@@ -66,14 +66,16 @@ static void write_key(const char *object, const char *attribute, const char *val
 {
 	CLEANUP(freep)
 	char *key = xasprintf("%s/%s/%s", *object == 'n' ? "nodes" : "groups", object, attribute);
-	CLEANUP(freep) char *sealed = NULL;
 
-	if (value && text_eq(attribute, APIKEY_TOKEN))
-		value = sealed = xasprintf("sealed:1:%s:%s", key, value);
-	if (value)
+	if (value && text_eq(attribute, APIKEY_TOKEN)) {
+		CLEANUP(freep) char *sealed = xasprintf("sealed:1:%s:%s", key, value);
+
+		world_put(&world, key, sealed);
+	} else if (value) {
 		world_put(&world, key, value);
-	else if (world_value(&world, key))
+	} else if (world_value(&world, key)) {
 		world_delete(&world, key);
+	}
 }
 
 static bool node_exists(const char *name)
