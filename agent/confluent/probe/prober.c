@@ -1,6 +1,7 @@
 #include "config.h"
 #include "probe/prober.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 

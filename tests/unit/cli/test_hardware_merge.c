@@ -15,10 +15,11 @@ static json *parse(const char *text)
 	CLEANUP(freep) char *copy = xstrdup_null(text);
 	json *value = NULL;
 
-	for (char *at = copy; at && (at = strchr(at, '\''));)
+	if (!copy)
+		return NULL;
+	for (char *at = strchr(copy, '\''); at; at = strchr(at, '\''))
 		*at = '"';
-	if (copy)
-		ck_assert_msg(json_parse(copy, strlen(copy), &value, NULL) == 0, "%s", text);
+	ck_assert_msg(json_parse(copy, strlen(copy), &value, NULL) == 0, "%s", text);
 	return value;
 }
 
