@@ -116,7 +116,7 @@ def test_the_nodes_of_a_dead_member_are_spread_over_the_others(site3):
 @pytest.mark.usefixtures("short_leases")
 def test_a_node_in_hundreds_of_groups_is_claimed_and_fails_over(site3):
     site3.run("nodegroupdefine g[1-300]")
-    site3.run("nodegroupattrib everything collective.managercandidates=mgt2,mgt3")
+    site3.run("nodegroupattrib g150 collective.managercandidates=mgt2,mgt3")
     site3.run("nodedefine n1-n4")
     for first in (1, 101, 201):
         site3.run("nodeattrib n1-n4 groups,=" + ",".join(f"g{first + i}" for i in range(100)))
