@@ -123,6 +123,9 @@ def test_the_archive_follows_links_and_is_read_back(new_site, tmp_path):
     # A host that takes the archive, and keeps nothing of it.
     for day in ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"):
         (tmp_path / f"backup/mgt1-{day}.tar.gz.new").symlink_to(os.devnull)
+    assert_refused("cannot write")
+    # The same host, but it confirms the sync.
+    (tmp_path / "bin/sync").symlink_to(shutil.which("true"))
     assert_refused("can't be read back")
 
 
