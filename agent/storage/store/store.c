@@ -172,10 +172,11 @@ int store_begin(struct store **ret, const char *folder, struct err *err)
 	return 0;
 }
 
-/* Replaces the published file. */
+/* Replaces the published file, also one that has failed its trial and so has kept the other name. */
 static int store_publish(struct store *store, struct err *err)
 {
 	CLEANUP(freep) char *path = file_join(store->folder, STORE_FILE);
+	CLEANUP(freep) char *loading = file_join(store->folder, STORE_FILE_LOADING);
 	int rc = mdb_env_sync(store->env, 1);
 
 	if (rc == 0)
@@ -184,6 +185,7 @@ static int store_publish(struct store *store, struct err *err)
 		return store_failed(store, rc, "write", err);
 	if (rename(store->path, path) < 0)
 		return err_errno(err, -errno, "cannot rename %s to %s", store->path, path);
+	(void)unlink(loading);
 	free(store->path);
 	store->path = TAKE(path);
 	store->published = true;
