@@ -1,7 +1,7 @@
 """BMCs on the loopback interface that answer probes and nothing else, as many as a test or a benchmark wants.
 
 Each member has a hosts file of its own, in which the names of the BMCs have other addresses. So the one socket knows
-who is asking, and can ignore a member."""
+which member has sent a probe, and can ignore that member."""
 
 import collections
 import os
