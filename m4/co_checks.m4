@@ -7,9 +7,10 @@ AC_DEFUN([CO_SANITIZERS], [
   AS_VAR_IF([co_sanitizers], [yes], [co_sanitizers=address,undefined])
   AS_VAR_IF([co_sanitizers], [no],
     [AC_DEFINE([FORTIFIED], [1], [Define for the bounds checks of the C library.])
-     AH_BOTTOM([/* The compiler or the distribution's flags may have chosen a level. Any level needs optimization. */
+     AH_BOTTOM([/* The compiler or the distribution's flags may have chosen a level. Any level needs optimization.
+   A glibc before 2.33 takes 3 for its highest level, 2. */
 #if defined FORTIFIED && defined __OPTIMIZE__ && !defined _FORTIFY_SOURCE
-# define _FORTIFY_SOURCE 2
+# define _FORTIFY_SOURCE 3
 #endif])],
     [AS_VAR_APPEND([AM_CFLAGS],
       [" -fsanitize=$co_sanitizers -fno-sanitize-recover=all -fno-omit-frame-pointer"])

@@ -36,7 +36,7 @@ AC_DEFUN([CO_FLAGS], [
     -Wcast-align -Wwrite-strings -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition
     -Wvla -Wimplicit-fallthrough -Wdate-time -Wno-missing-field-initializers
     -fno-common -fno-strict-aliasing -fstack-protector-strong -fstack-clash-protection
-    -fcf-protection],
+    -fcf-protection -ftrivial-auto-var-init=zero],
     [CO_TRY_CFLAG(co_flag)])
   m4_foreach_w([co_flag], [[-Wl,-z,relro] [-Wl,-z,now] [-Wl,-z,noexecstack] [-Wl,--as-needed]],
     [CO_TRY_LDFLAG(co_flag)])

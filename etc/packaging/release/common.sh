@@ -5,7 +5,7 @@ PRIVATE_LIBRARIES=/usr/lib/collective
 PRIVATE_PROGRAMS=/usr/libexec/collective
 TOOL=$parts/tool/bin/x86_64-conda-linux-gnu-
 # The hardening of the native build, for what is compiled without ./configure too.
-RELEASE_CFLAGS='-O2 -fstack-protector-strong -fstack-clash-protection -fcf-protection'
+RELEASE_CFLAGS='-O2 -fstack-protector-strong -fstack-clash-protection -fcf-protection -ftrivial-auto-var-init=zero'
 
 die() {
 	printf 'release: %s\n' "$*" >&2
