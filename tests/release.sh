@@ -123,8 +123,14 @@ library conda-forge pcre2 10.9
 library conda-forge yaml 99.0
 etcd trixie golang-etcd-server-dev 3.5.16
 source trixie lmdb 0.9.9
+go trixie golang-1.23-go 1.23.1
+reviewed github etcd-io/etcd 3.5.36
 END
-	sh "$scripts/newer.sh" "$work/pins" "$work/newer" >"$work/report"
+	git init -q "$work/etcd"
+	git -C "$work/etcd" -c user.name=etcd -c user.email=etcd@example.org commit -q --allow-empty -m release
+	git -C "$work/etcd" tag v3.5.37
+	GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.$work/.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/etcd-io/ \
+		sh "$scripts/newer.sh" "$work/pins" "$work/newer" >"$work/report"
 	sed 's/^release: //; s/ has [0-9].*//' "$work/report" >"$work/found"
 	diff - "$work/found" <<END || fail "the report of newer versions: $(cat "$work/report")"
 pcre2 (library) is pinned at 10.9; conda-forge
@@ -132,6 +138,9 @@ pcre2 (library) is pinned at 10.9; sid
 golang-etcd-server-dev (etcd) is pinned at 3.5.16; sid
 lmdb (source) is pinned at 0.9.9; trixie
 lmdb (source) is pinned at 0.9.9; sid
+golang-1.23-go (go) is pinned at 1.23.1; trixie
+golang-1.23-go (go) is pinned at 1.23.1; sid
+etcd-io/etcd (reviewed) is pinned at 3.5.36; github
 END
 	echo "passed: the report of newer versions"
 }

@@ -6,7 +6,7 @@ EXTRA_DIST += etc/packaging/collective.spec.in etc/packaging/debian/changelog.in
 # `./bootstrap release` makes those that bundle etcd and the libraries.
 EXTRA_DIST += etc/packaging/suites.sh etc/packaging/release/common.sh etc/packaging/release/keep-etcd.in \
 	etc/packaging/release/parts.sh etc/packaging/release/pins etc/packaging/release/release.sh etc/packaging/release/rules \
-	etc/packaging/release/newer.sh etc/packaging/release/sign.sh
+	etc/packaging/release/newer.sh etc/packaging/release/patch-etcd.sh etc/packaging/release/sign.sh
 PACKAGE_SUBST = $(SED) -e 's,@PACKAGE_VERSION[@],$(PACKAGE_VERSION),g'
 
 .PHONY: deb rpm

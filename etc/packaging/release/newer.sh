@@ -15,6 +15,7 @@ debian_name() {
 	case $1 in
 	libmsgpack-c) echo msgpack-c ;;
 	yaml) echo libyaml ;;
+	golang-*-go) echo "$1" golang-go ;; # Each series of Go has a package; golang-go has the version of the current one.
 	*) echo "$1" ;;
 	esac
 }
@@ -23,19 +24,26 @@ debian_name() {
 # shellcheck disable=SC2046 # one word for each suite and package
 ask_debian() {
 	rm -rf "$folder/lists"
-	packages_of $(echo "$pins" | awk '$2 != "conda-forge" { print $2 } END { print "sid" }' | sort -u) || return 1
+	packages_of $(echo "$pins" | awk '$2 !~ /conda-forge|github/ { print $2 } END { print "sid" }' | sort -u) || return 1
 	apt_tool_aside apt-cache madison $(echo "$pins" | while read -r _ _ name _; do debian_name "$name"; done)
 }
 
 # offered ORIGIN PACKAGE: the upstream versions, without release candidates.
 offered() {
-	if [ "$1" = conda-forge ]; then
+	case $1 in
+	conda-forge)
 		micromamba search -r "$folder/mamba" --override-channels -c conda-forge --json "$2" |
 			jq -r '.result.pkgs[]?.version'
-	else
-		awk -v suite="$1/main" -v package="$(debian_name "$2")" '$1 == package && $6 == suite { print $3 }' \
-			"$folder/offered" | sed 's/^[0-9]*://; s/[-+].*//'
-	fi | grep -xE '[0-9.]+'
+		;;
+	github)
+		timeout 60 git ls-remote --tags "https://github.com/$2" | sed -n 's,.*refs/tags/v,,p'
+		;;
+	*)
+		awk -v suite="$1/main" -v packages=" $(debian_name "$2") " \
+			'index(packages, " " $1 " ") && $6 == suite { print $3 }' "$folder/offered" |
+			sed 's/^[0-9]*://; s/[-+~].*//'
+		;;
+	esac | grep -xE '[0-9.]+'
 }
 
 # report ORIGIN: for the current pin, the newest version of its series and the newest of all. Fails if there is no offer.
@@ -65,7 +73,7 @@ echo "$pins" | while read -r part origin package pin; do
 	report "$origin" || echo "release: warning: $origin lists no version of $package, so a newer one may exist"
 	report_revision
 	case $part/$origin in
-	tool/* | headers/* | */sid) ;;
+	tool/* | headers/* | */sid | */github) ;;
 	*) report sid || : ;;
 	esac
 done

@@ -18,6 +18,8 @@ inputs=$parts/inputs
 . "$here/../suites.sh"
 # shellcheck source=etc/packaging/release/common.sh
 . "$here/common.sh"
+# shellcheck source=etc/packaging/release/patch-etcd.sh
+. "$here/patch-etcd.sh"
 
 # pinned PART: the package, version and licence of each of its rows.
 pinned() {
@@ -86,7 +88,7 @@ conda_info() {
 
 list_environment() {
 	pinned "$1" | while read -r package version licence; do
-		listed "${package%-nocgo}" "$version" "$licence" conda-forge \
+		listed "$package" "$version" "$licence" conda-forge \
 			"$(conda_info "$1" "$package" "$version")"/licenses/*
 	done
 }
@@ -144,6 +146,17 @@ fetch_go_packages() {
 	rm -rf "$folder/cache" "$folder/lists"
 }
 
+# fetch_go PACKAGE PIN: the compiler, which is static, and its library. A later patch level has only fixes.
+fetch_go() {
+	use_suite_of go
+	for package in "$1" "${1%-go}-src"; do
+		package_alone "$package" || die "cannot fetch Go: $folder/apt.log"
+	done
+	mv "$folder"/cache/archives/golang-*.deb .
+	revision=$(dpkg-deb --field "$1"_*.deb Version)
+	dpkg --compare-versions "$revision" gt "$2" || check_pin "$1" "$2" "$revision"
+}
+
 step_debian() {
 	rm -rf "$folder" "$parts/sources"
 	mkdir "$folder"
@@ -198,7 +211,7 @@ with_cmake() {
 # libraries.
 step_static() {
 	static=$parts/static
-	flags="$RELEASE_CFLAGS -D_FORTIFY_SOURCE=2 -ffile-prefix-map=$parts=."
+	flags="$RELEASE_CFLAGS -D_FORTIFY_SOURCE=3 -ffile-prefix-map=$parts=."
 	rm -rf "$static"
 	mkdir -p "$static/lib/pkgconfig" "$static/include/cjson"
 	archive lmdb "$folder/lmdb/libraries/liblmdb/mdb.c" "$folder/lmdb/libraries/liblmdb/midl.c"
@@ -232,8 +245,22 @@ step_static() {
 }
 
 go() {
-	env GOROOT="$parts/go/go" GOPATH="$folder/root/usr/share/gocode" GOCACHE="$parts/go-cache" GOENV=off GOFLAGS= \
-		GO111MODULE=off GOTOOLCHAIN=local CGO_ENABLED=0 "$parts/go/bin/go" "$@"
+	env GOROOT="$go_root" GOPATH="$folder/root/usr/share/gocode" GOCACHE="$parts/go-cache" GOENV=off GOFLAGS= \
+		GO111MODULE=off GOTOOLCHAIN=local CGO_ENABLED=0 "$go_root/bin/go" "$@"
+}
+
+# install_go: sets `go_root`.
+install_go() {
+	read -r package version licence <<END
+$(pinned go)
+END
+	keep "$package-$version" fetch_go "$package" "$version"
+	rm -rf "$parts/go"
+	for deb in "$kept"/*.deb; do
+		dpkg-deb --extract "$deb" "$parts/go"
+	done
+	go_root=$parts/go/usr/lib/go-${version%.*}
+	listed go "$(dpkg-deb --field "$deb" Version)" "$licence" Debian "$parts/go/usr/share/doc/$package/copyright"
 }
 
 # The licences that a Debian package's copyright file has for upstream's files.
@@ -253,32 +280,12 @@ unpack_go_packages() {
 	done
 }
 
-# insert_line FILE PATTERN CODE: adds a line of Go before the only line that matches.
-insert_line() {
-	[ "$(grep -c "$2" "$1")" = 1 ] || die "$1 has changed: adapt patch_etcd, or remove the patch if etcd has the fix"
-	sed -i "/$2/i $3 // changed for collective" "$1"
-}
-
-patch_etcd() {
-	transport=$folder/root/usr/share/gocode/src/go.etcd.io/etcd/client/pkg/transport
-	# etcd gives the streams between its members their timeouts by Transport.Dial, which Go ignores because DialContext is set,
-	# too. A stream then outlasts a cut of the network, and is silent until TCP's next retransmission, for up to two minutes.
-	insert_line "$transport/timeout_transport.go" '^	tr\.Dial = ' 'tr.DialContext = nil'
-	# GHSA-6vch-q96h-7gc3: a connection that never completes its TLS handshake stays open for ever. etcd 3.5.33 has the fix.
-	listener=$transport/listener_tls.go
-	! grep -q SetDeadline "$listener" || die "$listener has a deadline now: remove that part of patch_etcd"
-	insert_line "$listener" '^	"sync"$' '"time"'
-	insert_line "$listener" 'herr := tlsConn\.Handshake()$' 'conn.SetDeadline(time.Now().Add(10 * time.Second))'
-	insert_line "$listener" 'delete(pending, conn)$' 'conn.SetDeadline(time.Time{})'
-}
-
 # etcd_from_debian PACKAGE PIN
 etcd_from_debian() {
-	environment go
-	list_environment go
+	install_go
 	keep "$1-$2" fetch_go_packages "$1" "$2"
 	unpack_go_packages "$kept"/*.deb
-	patch_etcd
+	patch_etcd "$folder/root/usr/share/gocode/src/go.etcd.io/etcd"
 	set -- go.etcd.io/etcd/server go.etcd.io/etcd/etcdctl go.etcd.io/etcd/etcdutl
 	# Without modules Go ignores go.mod, and keeps the defaults of its version 1.20: SHA-1 and 3DES in TLS.
 	for program; do
@@ -338,7 +345,7 @@ step() {
 	: >"$list.done"
 }
 
-stamp=$(cat "$here/pins" "$here/common.sh" "$0" | sha256sum)$parts
+stamp=$(cat "$here/pins" "$here/common.sh" "$here/patch-etcd.sh" "$0" | sha256sum)$parts
 if [ "$(cat "$parts/stamp" 2>/dev/null)" != "$stamp" ]; then
 	rm -rf "$parts/lists" "$parts/licences"
 	mkdir "$parts/lists"

@@ -50,7 +50,7 @@ bundled_list() {
 	cat <<END
 The packages of collective $version bundle these parts; only those for el8 and sles15 have openssl. Go and the golang-
 packages are compiled into etcd. The licences are in the folder licences of the installed documentation.
-Where etcd is built from source, it has two small patches: see patch_etcd in etc/packaging/release/parts.sh.
+Where etcd is built from source, it has fixes of later releases: see etc/packaging/release/patch-etcd.sh.
 $name-lgpl-sources.tar has the sources of the parts under the LGPL, which can be replaced in $PRIVATE_LIBRARIES.
 
 END

@@ -1,4 +1,4 @@
-"""What patch_etcd (etc/packaging/release/parts.sh) adds to the bundled etcd, which ETCD_35_LATEST names."""
+"""What etc/packaging/release/patch-etcd.sh adds to the bundled etcd, which ETCD_35_LATEST names."""
 
 import contextlib
 import http.client
