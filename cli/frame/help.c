@@ -101,7 +101,7 @@ static void print_wrapped(const char *text, int column, FILE *out)
 	wrap_print(out, text, HELP_COLUMN, HELP_WIDTH);
 }
 
-/* Prints a sentence, in lines of at most 78 characters. */
+/* Prints lines of at most 78 characters, and a full stop. In mdoc, each sentence begins a line. */
 static void print_sentence(const char *text, FILE *out)
 {
 	size_t column = 0;
@@ -112,6 +112,8 @@ static void print_sentence(const char *text, FILE *out)
 		if (column && column + 1 + len > 78)
 			column = (size_t)fprintf(out, "\n") - 1;
 		column += (size_t)fprintf(out, "%s%.*s", column ? " " : "", (int)len, text);
+		if (len && text[len - 1] == '.' && text[len])
+			column = (size_t)fprintf(out, "\n") - 1;
 		text += len + (text[len] == ' ');
 	}
 	fprintf(out, ".\n");
