@@ -11,7 +11,7 @@ struct conf;
 
 /* At the agent's start: moves the files if confluent is installed, and sets paths.config_dir. If they can't be moved
  * but are still complete, it logs that and the agent goes on with them. */
-int folder_settle(struct conf *conf, struct err *err) MUST_CHECK;
+[[nodiscard]] int folder_settle(struct conf *conf, struct err *err);
 
 /* These return the exit status. `collectived --move-files`: moves the files in any case, unless the agent runs. */
 int folder_move(const struct conf *conf);

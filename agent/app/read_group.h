@@ -21,8 +21,8 @@ typedef void read_group_fn(const gid_t *number, void *arg);
 
 /* Call it before the loop runs. It waits for half a second, so that a quick answer is known when the socket is
  * created. conf must outlive the group. */
-int read_group_new(struct read_group **ret, struct loop *loop, const struct conf *conf,
-	read_group_fn *changed, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int read_group_new(struct read_group **ret, struct loop *loop,
+	const struct conf *conf, read_group_fn *changed, void *arg, struct err *err);
 /* Does not wait for a look-up that is under way. NULL is fine. */
 void read_group_free(struct read_group *group);
 /* Call it after the configuration was read again. */

@@ -67,7 +67,7 @@ void dump_files_count(struct dump_files *f, size_t *ret_nodes, size_t *ret_group
 /* members: the content of collective.json; NULL: that file of an earlier backup is deleted. keys: the content of keys.json;
  * NULL: that of an earlier backup stays. Creates the folder if it does not exist. Writes nothing if the keys that stay do not
  * open the secrets, or if the folder has another kind of dump. */
-int dump_files_write(struct dump_files *f, const char *folder, const json *members,
-	const json *keys, struct err *err) MUST_CHECK;
+[[nodiscard]] int dump_files_write(struct dump_files *f, const char *folder, const json *members,
+	const json *keys, struct err *err);
 
 #endif

@@ -74,7 +74,7 @@ static void copy_prune(const char *parent, const char *made, const char *source)
 		CLEANUP(freep) char *real = realpath(path, NULL);
 
 		if (left > KEPT && !text_eq(path, made) && !text_eq(real, needed)) {
-			(void)!file_remove_folder(path, NULL);
+			(void)file_remove_folder(path, NULL);
 			left--;
 		}
 		free(entries[i]);
@@ -91,7 +91,7 @@ char *restore_copy_make(struct call *call, const char *state_dir, const json *no
 		command_failed(call, err.text);
 	} else if (dump_before_restore(call, folder, nodes) != CLI_OK ||
 		   copy_verify(call, folder) != CLI_OK) {
-		(void)!file_remove_folder(folder, NULL);
+		(void)file_remove_folder(folder, NULL);
 	} else {
 		copy_prune(parent, folder, call->args[0]);
 		return TAKE(folder);

@@ -72,7 +72,7 @@ static size_t parse_token(const char *s, bool quoted, const char **replacement)
 }
 
 /* Both return an error with the place of the error, and never quote the text. */
-static int MUST_CHECK restore_parse_json(const struct buf *text, json **ret, struct err *err)
+[[nodiscard]] static int restore_parse_json(const struct buf *text, json **ret, struct err *err)
 {
 	CLEANUP(buf_wipe) struct buf strict = BUF_INIT(2 * text->len + 1);
 	bool quoted = false;
@@ -218,7 +218,7 @@ static int parse_value(yaml_parser_t *parser, unsigned depth, bool key, json **r
 	return 0;
 }
 
-static int MUST_CHECK restore_parse_yaml(const struct buf *text, json **ret, struct err *err)
+[[nodiscard]] static int restore_parse_yaml(const struct buf *text, json **ret, struct err *err)
 {
 	yaml_parser_t parser;
 	int rc;
@@ -480,7 +480,7 @@ static json *restore_files_bundle(const char *text)
 		const char *line = text_trim(text, &len);
 
 		if (len)
-			(void)!buf_printf(&lines, "%.*s\n", (int)len, line);
+			(void)buf_printf(&lines, "%.*s\n", (int)len, line);
 		text += all + (text[all] == '\n');
 	}
 	json_set_str(keys, "bundle", buf_cstr(&lines));

@@ -31,9 +31,11 @@ struct restore_files {
 	size_t n_nodes, n_groups, n_users, n_usergroups;
 };
 
-int restore_files_read(struct restore_files *ret, const char *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_files_read(
+	struct restore_files *ret, const char *folder, struct err *err);
 /* Replaces the keys by those in a keys.json or a bundle elsewhere. */
-int restore_files_read_keys(struct restore_files *f, const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_files_read_keys(
+	struct restore_files *f, const char *path, struct err *err);
 /* Wipes the secrets. */
 void restore_files_done(struct restore_files *f);
 

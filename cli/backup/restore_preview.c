@@ -46,10 +46,10 @@ static void preview_count(struct buf *text, const struct change *all, size_t n, 
 		if (!counts[a])
 			continue;
 		if (first)
-			(void)!buf_printf(text, "%s%s %zu %s%s", text->len ? "; " : "Would ",
+			(void)buf_printf(text, "%s%s %zu %s%s", text->len ? "; " : "Would ",
 				verbs_of[a], counts[a], kind, counts[a] == 1 ? "" : "s");
 		else
-			(void)!buf_printf(text, "%s%s %zu",
+			(void)buf_printf(text, "%s%s %zu",
 				a == CHANGE && counts[DELETE] ? ", " : " and ", verbs_of[a],
 				counts[a]);
 		first = false;

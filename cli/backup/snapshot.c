@@ -104,7 +104,7 @@ static void snapshot_print_row(FILE *out, const json *row, int width)
 	double age = -1, size = 0, nodes;
 	const json *it;
 
-	(void)!json_number(row, "size", &size, NULL);
+	(void)json_number(row, "size", &size, NULL);
 	if (json_number(row, "age", &age, NULL) == 0 && age >= 1)
 		format_duration(age, shown_age);
 	output_printf(out, "%-*s  %8s  %9s", width, answer_text(row, "name"),

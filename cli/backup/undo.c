@@ -77,7 +77,7 @@ static void undo_print_command(FILE *out, const json *command)
 	const char *unit = "s";
 	double age = 0;
 
-	(void)!json_number(command, "age", &age, NULL);
+	(void)json_number(command, "age", &age, NULL);
 	if (age >= 2 * 3600) {
 		age /= 3600;
 		unit = "h";

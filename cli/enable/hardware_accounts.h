@@ -8,7 +8,7 @@
 #include "cli/enable/hardware_server.h"
 
 /* database: the folder into which the dump was restored. No confluent may be using it. */
-int hardware_complete_accounts(const struct server_user *user, const char *database,
-	const char *dump, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_complete_accounts(
+	const struct server_user *user, const char *database, const char *dump, struct err *err);
 
 #endif

@@ -403,7 +403,7 @@ int hardware_folder_build(const struct hardware_folder *f, const char *tool, con
 	if (rc == 0)
 		rc = folder_as_user(f, folder_finish_next, NULL, err);
 	if (rc < 0)
-		(void)!hardware_folder_forget_next(f, NULL);
+		(void)hardware_folder_forget_next(f, NULL);
 	return rc;
 }
 
@@ -479,7 +479,7 @@ int hardware_folder_remove_dump(const char *path, struct err *err)
 	if (lstat(path, &st) < 0)
 		return 0;
 	/* the owner may not remove the folder itself; rmdir() tells whether it has removed all else */
-	(void)!server_act_as(
+	(void)server_act_as(
 		&(struct server_user){st.st_uid, st.st_gid}, folder_empty_dump, &dump, NULL);
 	return rmdir(path) < 0 && errno != ENOENT ? err_errno(err, -errno, "cannot remove %s", path)
 						  : 0;

@@ -36,36 +36,36 @@ bool hardware_folder_edited(const struct hardware_folder *f);
 /* True: hardware_folder_prepare() has nothing to do, apart from the name. */
 bool hardware_folder_prepared(const struct hardware_folder *f);
 /* An error: confluent would not start with these owners and modes. The text has the commands that correct them. */
-int hardware_folder_check_access(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_check_access(const struct hardware_folder *f, struct err *err);
 
 /* Runs confluentdbutil. `to` is replaced by a folder that only confluent's user can enter. */
-int hardware_folder_dump(const struct hardware_folder *f, const char *tool, const char *to,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_dump(
+	const struct hardware_folder *f, const char *tool, const char *to, struct err *err);
 /* Both act as confluent's user, who may have put links there. f NULL: it is a backup of root's choice, and root reads it. */
-int hardware_folder_read_dump(const struct hardware_folder *f, const char *path,
-	struct restore_files *ret, struct err *err) MUST_CHECK;
-int hardware_folder_remove_dump(const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_read_dump(const struct hardware_folder *f, const char *path,
+	struct restore_files *ret, struct err *err);
+[[nodiscard]] int hardware_folder_remove_dump(const char *path, struct err *err);
 /* Makes confluent's key and certificate, unless it has both. */
-int hardware_folder_certificate(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_certificate(const struct hardware_folder *f, struct err *err);
 /* Changes nothing. An error: hardware_folder_prepare() would fail. */
-int hardware_folder_check(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_check(const struct hardware_folder *f, struct err *err);
 /* Archives cfg/, of which only the master key and the UUID stay; writes the name, the certificate and service.cfg. */
-int hardware_folder_prepare(
-	const struct hardware_folder *f, const char *name, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_prepare(
+	const struct hardware_folder *f, const char *name, struct err *err);
 /* Puts the archive back, for a confluent outside any collective, and undoes the changes of service.cfg. */
-int hardware_folder_restore(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_restore(const struct hardware_folder *f, struct err *err);
 
 /* Has confluentdbutil restore a dump of root's into HARDWARE_NEXT, for a confluent of this name. Confluent may be running:
  * nothing else in its folder changes. The dump is given to confluent's user. A warning is added to the array `notes`. */
-int hardware_folder_build(const struct hardware_folder *f, const char *tool, const char *dump,
-	const char *name, json *notes, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_build(const struct hardware_folder *f, const char *tool,
+	const char *dump, const char *name, json *notes, struct err *err);
 bool hardware_folder_has_next(const struct hardware_folder *f);
 /* As hardware_folder_dump(), for HARDWARE_NEXT. */
-int hardware_folder_dump_next(const struct hardware_folder *f, const char *tool, const char *to,
-	struct err *err) MUST_CHECK;
-int hardware_folder_forget_next(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_dump_next(
+	const struct hardware_folder *f, const char *tool, const char *to, struct err *err);
+[[nodiscard]] int hardware_folder_forget_next(const struct hardware_folder *f, struct err *err);
 /* Puts HARDWARE_NEXT in place, and undoes the changes of service.cfg. The database from before `enable` is kept as
  * CONFLUENT_ARCHIVE.N, because the name without a number says that cfg/ is only a cache. */
-int hardware_folder_switch(const struct hardware_folder *f, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_folder_switch(const struct hardware_folder *f, struct err *err);
 
 #endif

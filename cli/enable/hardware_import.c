@@ -93,7 +93,7 @@ static char *import_ask_uuid(struct call *call)
 	struct client *client = NULL;
 
 	if (client_open(call->socket, &client, NULL) == 0)
-		(void)!client_request(
+		(void)client_request(
 			client, "retrieve", "/uuid", NULL, import_on_uuid, &uuid, &done, NULL);
 	client_free(client);
 	return uuid;
@@ -193,7 +193,7 @@ int hardware_import(struct hardware_import *import)
 	if (import->without_nodes)
 		files.n_nodes = files.n_groups = 0;
 	if (!files.keys && !files.of_confluent && import->bundle)
-		(void)!restore_files_read_keys(&files, import->bundle, NULL);
+		(void)restore_files_read_keys(&files, import->bundle, NULL);
 	/* in a collective, a node without a manager is driven by nobody, and that is meant */
 	standalone = !import->of_collective && json_count(files.members) < 2;
 	upload.manager = standalone ? import->member : NULL;

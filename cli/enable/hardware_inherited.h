@@ -9,7 +9,7 @@
 
 /* Adds RESTORE_INHERITED (cli/backup/restore_groups.h) to the nodes of a dump that was just made. The dump stays as it is
  * after an error, or if the database is in an unknown format. database: its name in confluent's folder. */
-int hardware_add_inherited(const struct hardware_folder *f, const char *database, const char *dump,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_add_inherited(
+	const struct hardware_folder *f, const char *database, const char *dump, struct err *err);
 
 #endif

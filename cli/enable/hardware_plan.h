@@ -121,9 +121,9 @@ bool hardware_plan_is_unfinished(const struct hardware_facts *f);
 /* True: `disable` lets confluent run on its own. */
 bool hardware_plan_returns(const struct hardware_facts *f);
 /* Set *ret_steps, 0 if there is nothing to do. An error says why it can't be done, and what to do. */
-int hardware_plan_enable(
-	const struct hardware_facts *f, unsigned *ret_steps, struct err *err) MUST_CHECK;
-int hardware_plan_disable(
-	const struct hardware_facts *f, unsigned *ret_steps, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_plan_enable(
+	const struct hardware_facts *f, unsigned *ret_steps, struct err *err);
+[[nodiscard]] int hardware_plan_disable(
+	const struct hardware_facts *f, unsigned *ret_steps, struct err *err);
 
 #endif

@@ -66,7 +66,7 @@ static int present_build(
 		rc = hardware_folder_build(&state->confluent, state->tool, HARDWARE_DUMP,
 			state->member, dump->notes, err);
 	/* It has the secrets beside their key. */
-	(void)!hardware_folder_remove_dump(HARDWARE_DUMP, NULL);
+	(void)hardware_folder_remove_dump(HARDWARE_DUMP, NULL);
 	return rc;
 }
 

@@ -14,10 +14,10 @@
 #define HARDWARE_NO_PRESENT "confluent can't get the present database"
 
 /* Makes the database and removes it again. noting: prints what it would lack. */
-int hardware_present_try(
-	const struct hardware_state *state, bool noting, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_present_try(
+	const struct hardware_state *state, bool noting, struct err *err);
 /* Makes the database, and prints what it lacks. */
-int hardware_present_make(const struct hardware_state *state, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_present_make(const struct hardware_state *state, struct err *err);
 /* confluentdbutil refuses the roles of the site's own, so they are set when confluent runs. Prints those that fail. */
 void hardware_present_set_roles(const struct hardware_state *state);
 

@@ -19,10 +19,10 @@ struct hardware_read {
 
 /* folder NULL: only counts. Otherwise it is created, and a backup that is there is replaced. Notes about
  * memberships are printed to `notes`, unless that is NULL. */
-int hardware_read(const char *socket, const char *folder, FILE *notes, struct hardware_read *ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_read(const char *socket, const char *folder, FILE *notes,
+	struct hardware_read *ret, struct err *err);
 
 /* Counts the nodes only. */
-int hardware_read_names(const char *socket, size_t *ret_nodes, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_read_names(const char *socket, size_t *ret_nodes, struct err *err);
 
 #endif

@@ -58,8 +58,7 @@ int hardware_record_confluent(const struct hardware_state *state, struct err *er
 
 	if (rc == 0) {
 		/* If this fails, it fails for `enable`, too, which warns of it. */
-		(void)!hardware_add_inherited(
-			&state->confluent, HARDWARE_NEXT, HARDWARE_DUMP, NULL);
+		(void)hardware_add_inherited(&state->confluent, HARDWARE_NEXT, HARDWARE_DUMP, NULL);
 		rc = hardware_folder_read_dump(&state->confluent, HARDWARE_DUMP, &files, err);
 	}
 	hardware_forget_dump();

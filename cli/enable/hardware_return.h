@@ -25,9 +25,9 @@
 
 /* The two halves of the record. The collective's comes before the export, so that a change between them is not missed. The other is
  * of HARDWARE_NEXT. After an error there is no record, which is safe. */
-int hardware_record_collective(const struct hardware_state *state, struct err *err) MUST_CHECK;
-int hardware_record_confluent(const struct hardware_state *state, struct err *err) MUST_CHECK;
-int hardware_record_forget(struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_record_collective(const struct hardware_state *state, struct err *err);
+[[nodiscard]] int hardware_record_confluent(const struct hardware_state *state, struct err *err);
+[[nodiscard]] int hardware_record_forget(struct err *err);
 
 /* Prints what confluent has changed, from the dump in HARDWARE_DUMP. It needs no agent. */
 int hardware_return_try(const struct hardware_state *state);

@@ -128,7 +128,7 @@ static int server_run(const struct server_child *child, const char *const words[
 		return fd;
 	while ((n = read(fd, piece, sizeof(piece))) > 0 || (n < 0 && errno == EINTR)) {
 		if (n > 0)
-			(void)!buf_add(said, piece, (size_t)n);
+			(void)buf_add(said, piece, (size_t)n);
 	}
 	close(fd);
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
@@ -148,7 +148,7 @@ static int server_check(const struct server_child *child, const char *const word
 	if (rc <= 0)
 		return rc;
 	for (size_t i = 0; words[i]; i++)
-		(void)!buf_printf(&command, "%s%s", i ? " " : "", words[i]);
+		(void)buf_printf(&command, "%s%s", i ? " " : "", words[i]);
 	len = said->len;
 	while (len > 0 && said->data[len - 1] == '\n')
 		len--;

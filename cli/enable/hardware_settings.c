@@ -37,7 +37,7 @@ static bool settings_is_replaced(const struct service_line *line)
 /* Neither text can exceed the limit of the buffer. */
 static void settings_add(struct buf *b, const char *text, size_t len)
 {
-	(void)!buf_add(b, text, len);
+	(void)buf_add(b, text, len);
 }
 
 /* The lines are indented like `next`, which follows them, so that it does not continue their value. */
@@ -48,7 +48,7 @@ static void settings_add_block(
 
 	if (b->len > 0 && b->data[b->len - 1] != '\n')
 		settings_add(b, eol, strlen(eol));
-	(void)!buf_printf(b,
+	(void)buf_printf(b,
 		BEGIN "%s%s%s%.*sbindhost = " CONFLUENT_BINDHOST "%s%.*sbindport = %d%s" END "%s",
 		eol, section ? SECTION : "", section ? eol : "", indent, next, eol, indent, next,
 		port, eol, eol);

@@ -37,10 +37,11 @@ struct hardware_state {
 };
 
 /* After an error the facts of the sockets are still set. Call hardware_state_done() in any case. */
-int hardware_state_read(struct call *call, struct hardware_state *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_state_read(
+	struct call *call, struct hardware_state *ret, struct err *err);
 /* Stores the phase, after what it depends on. The table must have the transition, unless the phase stays. */
-int hardware_state_move(
-	struct hardware_state *state, enum switchover_phase phase, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_state_move(
+	struct hardware_state *state, enum switchover_phase phase, struct err *err);
 void hardware_state_done(struct hardware_state *state);
 /* Asks only the agent, and sets `member`, `managed` and the facts that it tells. */
 void hardware_state_ask_agent(struct hardware_state *state);

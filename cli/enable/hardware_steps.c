@@ -165,7 +165,7 @@ int hardware_make_dump(const struct hardware_state *state, struct err *err)
 
 void hardware_forget_dump(void)
 {
-	(void)!hardware_folder_remove_dump(HARDWARE_DUMP, NULL);
+	(void)hardware_folder_remove_dump(HARDWARE_DUMP, NULL);
 }
 
 /* The line for the agent's file, new and secret; NULL: the dump has no master key in clear. */

@@ -21,14 +21,14 @@ extern const struct hardware_action hardware_enable_actions[];
 extern const struct hardware_action hardware_disable_actions[];
 
 /* Makes a dump of confluent's database in HARDWARE_DUMP, which the caller removes with hardware_forget_dump(). */
-int hardware_make_dump(const struct hardware_state *state, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_make_dump(const struct hardware_state *state, struct err *err);
 void hardware_forget_dump(void);
 
 /* Changes nothing, and prints what would make these steps of `enable` fail, apart from the import. It uses the dump in
  * HARDWARE_DUMP, if there is one. Returns CLI_OK or CLI_FAILED. */
 int hardware_check_steps(unsigned steps, const struct hardware_state *state);
 /* Carries out those of the steps that have a function. */
-int hardware_run_steps(const struct hardware_action *actions, unsigned steps,
-	struct hardware_state *state, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_run_steps(const struct hardware_action *actions, unsigned steps,
+	struct hardware_state *state, struct err *err);
 
 #endif

@@ -75,11 +75,11 @@ json *command_request(const char *operation);
 int command_ask(struct call *call, json *request, usec_t timeout, json **ret_answer);
 /* client_ask() and client_collect(), with --if-needed, and command_check_paused() for the first object of the answer.
  * They print no errors. If the agent refuses the request, command_collect() returns -EREMOTEIO and its error. */
-int command_answer(struct call *call, json *request, usec_t timeout, json **ret_answer,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int command_answer(
+	struct call *call, json *request, usec_t timeout, json **ret_answer, struct err *err);
 /* *ret_last, unless that is NULL: a copy of the frame for which on_frame has returned 1. The caller frees it. */
-int command_collect(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
-	void *arg, json **ret_last, struct err *err) MUST_CHECK;
+[[nodiscard]] int command_collect(struct call *call, json *request, usec_t timeout,
+	client_frame_fn *on_frame, void *arg, json **ret_last, struct err *err);
 /* Every answer says if automatic moves are paused. Call this for each answer that was not read with one of the
  * functions above: it prints that once, and keeps it for command_output(). */
 void command_check_paused(struct call *call, FILE *err, const json *answer);

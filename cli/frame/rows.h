@@ -17,8 +17,8 @@ int rows_ask(struct call *call, json *request, usec_t timeout, client_frame_fn *
 	json **ret_end);
 
 /* The same, but prints nothing, and fails as command_collect() does. */
-int rows_answer(struct call *call, json *request, usec_t timeout, client_frame_fn *on_frame,
-	void *arg, json **ret_end, struct err *err) MUST_CHECK;
+[[nodiscard]] int rows_answer(struct call *call, json *request, usec_t timeout,
+	client_frame_fn *on_frame, void *arg, json **ret_end, struct err *err);
 
 struct rows {
 	struct call *call;

@@ -14,16 +14,16 @@
 #include "wire/json.h"
 
 /* "n1: location.u: 3" and a line end. blame: adds the group or expression that the value comes from. */
-int value_add_node_line(struct buf *out, const char *node, const char *attribute, const json *value,
-	bool blame) MUST_CHECK;
+[[nodiscard]] int value_add_node_line(
+	struct buf *out, const char *node, const char *attribute, const json *value, bool blame);
 /* The same for an attribute of a group. Its expressions have values only on nodes. */
-int value_add_group_line(
-	struct buf *out, const char *group, const char *attribute, const json *value) MUST_CHECK;
+[[nodiscard]] int value_add_group_line(
+	struct buf *out, const char *group, const char *attribute, const json *value);
 /* A new value as it is printed after a change: "3" or "['rack1', 'everything']". */
-int value_add_changed(struct buf *out, const json *value) MUST_CHECK;
+[[nodiscard]] int value_add_changed(struct buf *out, const json *value);
 /* A list of texts in Python's notation. */
-int value_add_words(struct buf *out, char *const *words, int count) MUST_CHECK;
+[[nodiscard]] int value_add_words(struct buf *out, char *const *words, int count);
 /* A text on one line, without line ends at its end. */
-int value_add_text(struct buf *out, const char *text) MUST_CHECK;
+[[nodiscard]] int value_add_text(struct buf *out, const char *text);
 
 #endif

@@ -85,7 +85,7 @@ static int option_complete(const struct verb *verb, const char *name, size_t len
 
 		if (!o || !o->name || strncmp(o->name, name, len) != 0)
 			continue;
-		(void)!buf_printf(&names, "%s--%s", n++ ? ", " : "", o->name);
+		(void)buf_printf(&names, "%s--%s", n++ ? ", " : "", o->name);
 		found = i;
 	}
 	if (n > 1)

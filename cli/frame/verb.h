@@ -96,8 +96,8 @@ int cli_run(int argc, char **argv, const char *host, FILE *in, FILE *out, FILE *
 
 /* Parses arguments and options into *ret; call call_done() after it, also if it fails. -EINVAL: an option is wrong.
  * -ERANGE: the number of arguments is wrong. -ECANCELED: the user has asked for help. */
-int verb_parse(const struct verb *verb, int argc, char **argv, struct call *ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int verb_parse(
+	const struct verb *verb, int argc, char **argv, struct call *ret, struct err *err);
 void call_done(struct call *call);
 
 const struct verb *verb_find(const char *name);

@@ -280,7 +280,7 @@ static int server_run(struct server *s, int *ret_status, struct err *err)
 static void server_done(struct server *s)
 {
 	if (s->folder)
-		(void)!file_remove_folder(s->folder, NULL);
+		(void)file_remove_folder(s->folder, NULL);
 	free(s->folder);
 	discovery_free(s->discovery);
 	closep(&s->listener);

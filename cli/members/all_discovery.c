@@ -501,7 +501,7 @@ static json *assign_refuse(const json *sightings, const char *node)
 
 	json_foreach (it, sightings) {
 		if (!all_error(it))
-			(void)!buf_printf(&names, "%s%s", names.len ? ", " : "", json_name(it));
+			(void)buf_printf(&names, "%s%s", names.len ? ", " : "", json_name(it));
 	}
 	err_set(&err, 0,
 		"neither the manager of %s nor a candidate has seen this device, only %s: rescan, "

@@ -21,20 +21,21 @@ struct all_link all_link_make(int fd, int stop);
 /* The link can be connected again afterwards. */
 void all_link_close(struct all_link *link);
 /* Does nothing if the link is connected. */
-int all_link_connect(struct all_link *link, const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int all_link_connect(struct all_link *link, const char *path, struct err *err);
 
-int all_link_send(struct all_link *link, const struct frame *frame, struct err *err) MUST_CHECK;
-int all_link_send_json(struct all_link *link, const json *message, struct err *err) MUST_CHECK;
+[[nodiscard]] int all_link_send(struct all_link *link, const struct frame *frame, struct err *err);
+[[nodiscard]] int all_link_send_json(struct all_link *link, const json *message, struct err *err);
 /* Sends the frames of an array, and the end of the answer. */
-int all_link_reply(struct all_link *link, const json *frames) MUST_CHECK;
+[[nodiscard]] int all_link_reply(struct all_link *link, const json *frames);
 
 /* The frame is valid until the next call. timeout is for each wait. */
-int all_link_receive(
-	struct all_link *link, usec_t timeout, struct frame *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int all_link_receive(
+	struct all_link *link, usec_t timeout, struct frame *ret, struct err *err);
 /* Reads the agent's greeting, unless that was done. */
-int all_link_greeting(struct all_link *link, usec_t timeout, struct err *err) MUST_CHECK;
+[[nodiscard]] int all_link_greeting(struct all_link *link, usec_t timeout, struct err *err);
 /* Returns the frames of an answer, without its end, in an array that the caller frees. */
-int all_link_answer(struct all_link *link, usec_t timeout, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int all_link_answer(
+	struct all_link *link, usec_t timeout, json **ret, struct err *err);
 /* Waits until one of the links has input, and returns that one. */
 struct all_link *all_link_select(struct all_link *a, struct all_link *b);
 

@@ -103,7 +103,7 @@ static void etcdctl_set_endpoints(const struct call *call, const json *access)
 		return;
 	json_foreach (url, json_at(access, "endpoints")) {
 		if (json_text(url) && !(one && urls.len))
-			(void)!buf_printf(&urls, "%s%s", urls.len ? "," : "", json_text(url));
+			(void)buf_printf(&urls, "%s%s", urls.len ? "," : "", json_text(url));
 	}
 	setenv("ETCDCTL_ENDPOINTS", buf_cstr(&urls), 1);
 }

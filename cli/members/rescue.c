@@ -74,7 +74,7 @@ static void rescue_print_snapshot(FILE *out, const json *row)
 
 	if (json_number(row, "at", &at, NULL) == 0 && at <= now)
 		age = xasprintf("%s old", format_duration(MAX(now - at, 1), shown));
-	(void)!json_number(row, "size", &size, NULL);
+	(void)json_number(row, "size", &size, NULL);
 	output_line(out, "    %-44s %12s, %.1f MB%s%s%s",
 		rescue_short_name(answer_text(row, "file")), age ? age : "age unknown", size / 1e6,
 		contents, answer_count(row, "revision") ? answer_text(row, "revision") : "",

@@ -43,9 +43,7 @@ static char *pattern_of(const char *word)
 		pattern = xasprintf("hardwaremanagement%s", word + 2);
 	else
 		pattern = xstrdup(attribute_unalias(word));
-	for (char *p = pattern; *p; p++)
-		*p = text_lower(*p);
-	return pattern;
+	return text_lower_all(pattern, strlen(pattern));
 }
 
 struct selection *selection_new(char *const *words, int count)

@@ -29,7 +29,7 @@ static void typed_add(struct buf *pattern, char c, bool literal)
 	bool escaped = literal && strchr("*?[]\\", c);
 
 	/* can't fail: the buffer has room for twice the line */
-	(void)!buf_add(pattern, text + !escaped, 1 + (size_t)escaped);
+	(void)buf_add(pattern, text + !escaped, 1 + (size_t)escaped);
 }
 
 /* Adds the quoted part that begins at p; returns its end. */

@@ -19,7 +19,7 @@
 
 /* Returns -EINVAL if the shell may have replaced a pattern by argument, which is the name of an existing file. line
  * and command are the values of the two variables, or NULL. */
-int typed_check(const char *line, const char *command, const char *program, const char *argument,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int typed_check(const char *line, const char *command, const char *program,
+	const char *argument, struct err *err);
 
 #endif

@@ -83,7 +83,7 @@ static int64_t entry_revision(const json *entry)
 {
 	int64_t revision = 0;
 
-	(void)!json_i64(entry, "revision", &revision, NULL);
+	(void)json_i64(entry, "revision", &revision, NULL);
 	return revision;
 }
 

@@ -64,7 +64,7 @@ static void print_manager(FILE *out, const json *frame)
 	double count = 0;
 	bool gone = answer_is_set(frame, "gone");
 
-	(void)!json_number(frame, "count", &count, NULL);
+	(void)json_number(frame, "count", &count, NULL);
 	output_line(out, "%s (%.0f node%s): %s%s%s", answer_text(frame, "noderange"), count,
 		count == 1 ? "" : "s", from, *from ? " -> " : "",
 		*to    ? to
@@ -109,7 +109,7 @@ static void watch_remember(struct watch_state *w, const json *frame)
 
 	if (json_i64(frame, "revision", &w->since, NULL) == 0)
 		w->has_since = true;
-	(void)!json_u64(frame, "seq", &w->seq, NULL);
+	(void)json_u64(frame, "seq", &w->seq, NULL);
 	if (json_str(frame, "run", &run, NULL) == 0) {
 		free(w->run);
 		w->run = xstrdup(run);

@@ -34,7 +34,7 @@ static int look_up(const char *name, struct buf *out, struct err *err, void *arg
 	if (input->inside)
 		return err_set(err, -ELOOP, "a reference goes round in circles");
 	input->inside = true;
-	(void)!expression_evaluate(input->text, input->len, &scope, out, err);
+	(void)expression_evaluate(input->text, input->len, &scope, out, err);
 	input->inside = false;
 	return 0;
 }

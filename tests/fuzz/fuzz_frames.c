@@ -38,9 +38,9 @@ static void read_numbers(const json *value)
 		const char *name = json_name(it);
 
 		if (name && !strchr(name, '/')) {
-			(void)!json_i64(value, name, &i, NULL);
-			(void)!json_u64(value, name, &u, NULL);
-			(void)!json_bool(value, name, &b, NULL);
+			(void)json_i64(value, name, &i, NULL);
+			(void)json_u64(value, name, &u, NULL);
+			(void)json_bool(value, name, &b, NULL);
 		}
 	}
 }
@@ -53,7 +53,7 @@ static void take(const struct frame *frame)
 	struct err err = {""};
 	json *message = NULL;
 
-	(void)!envelope_check_banner(body, frame->len, &err);
+	(void)envelope_check_banner(body, frame->len, &err);
 	if (json_parse(body, frame->len, &message, &err) == 0) {
 		expect_round_trip(message);
 		read_numbers(message);

@@ -38,7 +38,7 @@ static struct world {
 
 static void put(const char *key, const char *value, size_t len)
 {
-	(void)!db_put(w.db, key, strlen(key), value, len, ++w.revision, NULL);
+	(void)db_put(w.db, key, strlen(key), value, len, ++w.revision, NULL);
 	db_set_revision(w.db, w.revision);
 }
 

@@ -41,7 +41,7 @@ static void read_raw(const struct bundle *bundle, const char *text, size_t len)
 	refused(rekey_item_decode(&held, "rekey/held/mgt1", text, len, bundle, &err), &err);
 	if (active_record_decode(&active, text, len, &err) == 0)
 		free(active_record_encode(&active));
-	(void)!collective_record_decode(&collective, text, len, &err);
+	(void)collective_record_decode(&collective, text, len, &err);
 }
 
 /* Nobody signs these. What was read is written as a text that is read the same. */

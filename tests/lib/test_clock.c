@@ -103,7 +103,7 @@ static void wait_for_packets(void)
 	if (bind(fd, (struct sockaddr *)&self, len) == 0 &&
 		getsockname(fd, (struct sockaddr *)&self, &len) == 0 &&
 		sendto(fd, &c, 1, 0, (struct sockaddr *)&self, len) == 1)
-		(void)!recv(fd, &c, 1, 0);
+		(void)recv(fd, &c, 1, 0);
 	close(fd);
 }
 

@@ -18,6 +18,14 @@ count_in 'suppression without a reason' <<END
 $(grep -n 'cppcheck-suppress' $files /dev/null | grep -vE 'cppcheck-suppress [A-Za-z]+ ; [^ *]')
 END
 
+# At an attribute of C23, this cppcheck skips the rest of the file without a word. So it gets a copy that has none.
+sources=$scratch/sources
+mkdir "$sources"
+c_files | tar -cf - -T - | tar -xf - -C "$sources"
+find "$sources" -type f -exec sed -i 's/\[\[[a-z_]*\]\]//g' '{}' +
+exempt=$(pwd)/tests/lint/exempt.txt
+cd "$sources" || exit 99
+
 # cppcheck reads no system headers, so it is told about the macros that are not function calls, and about the strings
 # that the Makefile defines. Suppressed: that those headers are missing; unused members in a header, whose users are in
 # other files; and the advice to call readdir_r(), which glibc has deprecated.
@@ -35,6 +43,6 @@ cppcheck --quiet --language=c --std=c11 --library=posix,gnu --inline-suppr \
 count_in cppcheck <<END
 $(awk -F ': *' 'NR == FNR { exempt[$0]; next }
 	!($1 in exempt) || $3 ~ /^(syntaxError|unknownMacro|preprocessor|internal|cppcheckError|missingInclude)/' \
-	tests/lint/exempt.txt "$scratch/findings")
+	"$exempt" "$scratch/findings")
 END
 finish

@@ -37,9 +37,8 @@ finish() {
 	exit 0
 }
 
-# A build in the source folder generates page_html.c there.
 c_files() {
-	find agent cli tests -name '*.[ch]' ! -name page_html.c | sort
+	find agent cli tests -name '*.[ch]' | sort
 }
 
 product_files() {

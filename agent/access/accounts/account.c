@@ -133,7 +133,7 @@ static int account_set_role(json *record, const char *typed, const json *site, s
 			it = json_next(it);
 		if (text_eq(role, typed) || (!found && !strncasecmp(role, typed, strlen(typed))))
 			found = role;
-		(void)!buf_printf(&valid, "%s%s", i ? "," : "", role);
+		(void)buf_printf(&valid, "%s%s", i ? "," : "", role);
 	}
 	if (!*typed || !found) {
 		char shown[TEXT_PRINTABLE_MAX];

@@ -44,8 +44,8 @@ bool accounts_hash_latin1(const struct accounts *accounts);
 json *accounts_names(const struct accounts *accounts, enum account_kind kind);
 /* *ret is new; free it with json_wipe(). -ENOENT: there is none. Other errors: it can't be read. *ret_revision, the
  * mod_revision of the key or 0, is set in any case. */
-int accounts_get(const struct accounts *accounts, enum account_kind kind, const char *name,
-	json **ret, int64_t *ret_revision, struct err *err) MUST_CHECK;
+[[nodiscard]] int accounts_get(const struct accounts *accounts, enum account_kind kind,
+	const char *name, json **ret, int64_t *ret_revision, struct err *err);
 /* Returns the revision at which a secret of this user was last revoked, also if the user was deleted since. 0: never. */
 int64_t accounts_revoked_at(const struct accounts *accounts, const char *user);
 /* Removes from a user's record in a backup the secrets that may have been revoked since (record/user_secrets.h), and adds

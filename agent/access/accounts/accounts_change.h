@@ -39,11 +39,11 @@ DEFINE_CLEANUP(struct accounts_change *, accounts_change_free)
 void accounts_change_replaces_all(struct accounts_change *change);
 /* Copies its arguments; attributes: see account_merge(). 1: it would change something now, 0: nothing. -EINVAL and
  * -ENOENT: the request is wrong, and was not added. */
-int accounts_change_add(struct accounts_change *change, enum account_kind kind, const char *name,
-	enum account_action action, const json *attributes, struct err *err) MUST_CHECK;
+[[nodiscard]] int accounts_change_add(struct accounts_change *change, enum account_kind kind,
+	const char *name, enum account_action action, const json *attributes, struct err *err);
 /* The same for the UUID; NULL: a random one. Without `replace` an existing one stays. */
-int accounts_change_uuid(
-	struct accounts_change *change, const char *uuid, bool replace, struct err *err) MUST_CHECK;
+[[nodiscard]] int accounts_change_uuid(
+	struct accounts_change *change, const char *uuid, bool replace, struct err *err);
 /* True: a change of this account was added. */
 bool accounts_change_has(
 	const struct accounts_change *change, enum account_kind kind, const char *name);

@@ -28,10 +28,10 @@
 struct roles;
 
 /* text: the site's file; empty if there is none. -EINVAL: the error names the line. */
-int roles_parse(struct roles **ret, const char *text, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int roles_parse(struct roles **ret, const char *text, size_t len, struct err *err);
 void roles_free(struct roles *roles); /* NULL is fine */
 /* -EINVAL: the site's file is in effect, but does not do what it seems to say. The error names the first such line. */
-int roles_check(struct roles *roles, struct err *err) MUST_CHECK;
+[[nodiscard]] int roles_check(struct roles *roles, struct err *err);
 /* True: rules can allow this operation of a request. */
 bool roles_know_operation(const char *operation);
 /* The names of the roles that the site's file allows something, as a new array. */

@@ -126,12 +126,12 @@ static void audit_add_value(struct buf *b, const char *text)
 	size_t len;
 
 	if (host) {
-		(void)!buf_printf(b, "%.*s://...", (int)MIN(url - text, TEXT_PRINTABLE_MAX), text);
+		(void)buf_printf(b, "%.*s://...", (int)MIN(url - text, TEXT_PRINTABLE_MAX), text);
 		text = host;
 	}
 	secret = audit_secret_in(text);
 	len = secret ? (size_t)(secret - text) : strlen(text);
-	(void)!buf_printf(
+	(void)buf_printf(
 		b, "%.*s%s", (int)MIN(len, (size_t)TEXT_PRINTABLE_MAX), text, secret ? "..." : "");
 }
 
@@ -142,18 +142,18 @@ char *audit_parameter(const json *parameter)
 	CLEANUP(buf_done) struct buf b = BUF_INIT(PART_MAX);
 	char line[TEXT_PRINTABLE_MAX];
 
-	(void)!buf_str(&b, name);
+	(void)buf_str(&b, name);
 	if (json_is_null(parameter)) {
-		(void)!buf_str(&b, " cleared");
+		(void)buf_str(&b, " cleared");
 	} else if (value && text_is_among(name, shown)) {
-		(void)!buf_str(&b, text_eq(json_name(value), "prepend")	 ? "+="
-				   : text_eq(json_name(value), "remove") ? "-="
-									 : "=");
+		(void)buf_str(&b, text_eq(json_name(value), "prepend")	? "+="
+				  : text_eq(json_name(value), "remove") ? "-="
+									: "=");
 		if (json_text(value))
 			audit_add_value(&b, json_text(value));
 		for (it = json_is_array(value) ? json_first(value) : NULL; json_text(it);
 			it = json_next(it))
-			(void)!buf_printf(&b, "%s%s", json_text(it), json_next(it) ? "," : "");
+			(void)buf_printf(&b, "%s%s", json_text(it), json_next(it) ? "," : "");
 	}
 	return xstrdup(text_printable(buf_cstr(&b), b.len, line));
 }
@@ -164,12 +164,12 @@ static void audit_quote(struct buf *b, const char *text, size_t len, size_t max)
 	for (size_t at = 0, n; at < MIN(len, max); at += MAX(n, (size_t)1)) {
 		n = text_char_len(text + at, len - at);
 		if (n && text_char_printable(text + at, n))
-			(void)!buf_add(b, text + at, n);
+			(void)buf_add(b, text + at, n);
 		else
-			(void)!buf_str(b, "?");
+			(void)buf_str(b, "?");
 	}
 	if (len > max)
-		(void)!buf_str(b, "...");
+		(void)buf_str(b, "...");
 }
 
 /* Of an operation, only the arguments with a value and the flags that are set say something. Returns NULL for others. */
@@ -196,9 +196,9 @@ static void audit_describe(struct buf *b, const struct envelope *e)
 	const json *it;
 
 	if (e->kind == ENVELOPE_COLLECTIVE)
-		(void)!buf_str(b, "collective ");
+		(void)buf_str(b, "collective ");
 	audit_quote(b, e->operation, strlen(e->operation), 32);
-	(void)!buf_str(b, *path ? " " : "");
+	(void)buf_str(b, *path ? " " : "");
 	/* The noderange may be long, so the rest of the path has room of its own. */
 	for (size_t i = 0; i < 2 && *rest; i++)
 		rest += 1 + strcspn(rest + 1, "/");
@@ -213,11 +213,11 @@ static void audit_describe(struct buf *b, const struct envelope *e)
 		text = e->kind == ENVELOPE_COLLECTIVE ? audit_argument(it) : audit_parameter(it);
 		if (!text)
 			continue;
-		(void)!buf_printf(b, "%s%s", n++ ? ", " : " (", full ? "..." : text);
+		(void)buf_printf(b, "%s%s", n++ ? ", " : " (", full ? "..." : text);
 		if (full)
 			break;
 	}
-	(void)!buf_str(b, n ? ")" : "");
+	(void)buf_str(b, n ? ")" : "");
 }
 
 /* A node, a group or an account may have the name of such a resource. */
@@ -284,15 +284,15 @@ static void audit_log(struct api_server *server, const struct api_peer *peer, co
 	if (message && envelope_parse(message, &e, NULL) == 0 && e.kind != ENVELOPE_LOGIN)
 		audit_describe(&b, &e);
 	else
-		(void)!buf_str(&b, "connect");
+		(void)buf_str(&b, "connect");
 	if (confluent)
-		(void)!buf_str(&b, ", asked by confluent");
+		(void)buf_str(&b, ", asked by confluent");
 	else
-		(void)!buf_printf(&b, ", asked by %s (%s)", api_peer_person(peer), peer->name);
+		(void)buf_printf(&b, ", asked by %s (%s)", api_peer_person(peer), peer->name);
 	if (peer->here)
-		(void)!buf_str(&b, " with --here");
+		(void)buf_str(&b, " with --here");
 	if (outcome) {
-		(void)!buf_printf(&b, ", %s: ", outcome);
+		(void)buf_printf(&b, ", %s: ", outcome);
 		audit_quote(&b, why, strlen(why), 250);
 	}
 	log_info(LOG_AUDIT, "%s%s", buf_cstr(&b), note.text);

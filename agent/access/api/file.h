@@ -24,8 +24,8 @@ const struct api_file *api_request_file(const struct api_request *req, const cha
 bool api_request_has_files(const struct api_request *req);
 /* An error: the client may have passed this file, but it did not arrive, or was not kept. Confluent would open whatever has that
  * name on the manager. */
-int api_request_check_file(
-	const struct api_request *req, const char *name, struct err *err) MUST_CHECK;
+[[nodiscard]] int api_request_check_file(
+	const struct api_request *req, const char *name, struct err *err);
 bool api_parameter_names_file(const json *parameter);
 /* True: a client that only has a role may name this file also where confluent takes the request for root's, and opens
  * it with other rights than the client's. writes: confluent would write there. */

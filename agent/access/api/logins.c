@@ -446,7 +446,7 @@ struct login_lookup *login_look_up(
 
 static int person_run(void *data, struct err *err UNUSED)
 {
-	(void)!query_names(data);
+	(void)query_names(data);
 	return 0;
 }
 

@@ -60,7 +60,7 @@ void login_for_other_member(struct login_lookup *lookup);
 void login_cancel(struct login_lookup *lookup);
 
 /* Call it after a lookup. -EACCES: the peer's role does not allow the request, and err is the answer. */
-int logins_authorize(struct logins *logins, const struct api_peer *peer, const char *operation,
-	const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int logins_authorize(struct logins *logins, const struct api_peer *peer,
+	const char *operation, const char *path, struct err *err);
 
 #endif

@@ -45,10 +45,10 @@ int64_t peer_login_session(pid_t pid)
 
 	if (audit == UNSET && leader < 0)
 		return 0;
-	(void)!file_read(BOOT_ID_FILE, &name, NULL);
+	(void)file_read(BOOT_ID_FILE, &name, NULL);
 	if (audit == UNSET)
-		(void)!buf_printf(&name, "process %ld", (long)leader);
+		(void)buf_printf(&name, "process %ld", (long)leader);
 	else
-		(void)!buf_printf(&name, "audit %lld", (long long)audit);
+		(void)buf_printf(&name, "audit %lld", (long long)audit);
 	return (int64_t)(hash_bytes(&key, name.data, name.len) >> 16) + 1;
 }

@@ -156,8 +156,8 @@ struct resource_changes {
 };
 void resource_changes_done(struct resource_changes *changes);
 /* -EINVAL: err is the text of a 400. */
-int resource_changes_parse(
-	const json *parameters, struct resource_changes *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int resource_changes_parse(
+	const json *parameters, struct resource_changes *ret, struct err *err);
 
 /* ---- write.c ---- */
 

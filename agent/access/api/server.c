@@ -136,7 +136,7 @@ static void server_send_over_limit(int fd)
 	json_set_str(no, "error", API_TOO_MANY);
 	if (frame_put(&b, FRAME_TEXT, ENVELOPE_BANNER, strlen(ENVELOPE_BANNER)) == 0 &&
 		frame_put_json(&b, no) == 0)
-		(void)!send(fd, b.data, b.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+		(void)send(fd, b.data, b.len, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 void server_note_over_limit(struct api_server *server, const char *who)

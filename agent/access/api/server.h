@@ -100,18 +100,19 @@ struct api_options {
 
 /* -EADDRINUSE "already running": another agent listens on this socket. If another program does, this function
  * succeeds, without listening: call api_server_listen() later. */
-int api_server_new(struct api_server **ret, struct loop *loop, const struct api_options *options,
-	const struct api_handlers *handlers, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int api_server_new(struct api_server **ret, struct loop *loop,
+	const struct api_options *options, const struct api_handlers *handlers, void *arg,
+	struct err *err);
 /* Call it when the socket's file was removed: creates it again. Open connections are kept. -EBUSY: another program
  * listens there. */
-int api_server_listen(struct api_server *server, const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int api_server_listen(struct api_server *server, const char *path, struct err *err);
 bool api_server_listens(const struct api_server *server);
 /* Sends queued answers without waiting, and closes all connections. Open requests are cancelled, and their
  * handlers must still end them. NULL is fine. */
 void api_server_free(struct api_server *server);
 /* What the process at the other end of a connection to a unix socket may do on this server. */
-int api_server_identify(
-	const struct api_server *server, int fd, struct api_peer *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int api_server_identify(
+	const struct api_server *server, int fd, struct api_peer *ret, struct err *err);
 /* Those of api_options. */
 struct logins *api_server_logins(const struct api_server *server);
 /* Takes a connection that came to the agent in another way than through the server's own socket. What the client may do

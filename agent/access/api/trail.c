@@ -56,7 +56,7 @@ static void trail_note(struct trail *t, enum history_list list, const char *item
 
 	/* One more than is ever shown, so that the text says that some are left out. */
 	if (item && t->lists[list].n <= PLAN_FOLDED_MAX)
-		(void)!noderange_list_add(&t->lists[list], item, strlen(item), &number);
+		(void)noderange_list_add(&t->lists[list], item, strlen(item), &number);
 }
 
 /* Returns NULL for an empty list. The caller frees the text. */

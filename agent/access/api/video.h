@@ -20,7 +20,7 @@ char *api_video_noderange(const char *path);
 void api_video_announce_error(struct api_request *req, int code, const char *text);
 /* Call it after the peer's login was looked up. Confluent wants the operation "update" of a client that asks for a video
  * socket, and "create" of one that connects to it. -EACCES: the peer's role does not allow this one. */
-int api_video_authorize(const struct api_server *server, const struct api_peer *peer,
-	const char *operation, const char *node, struct err *err) MUST_CHECK;
+[[nodiscard]] int api_video_authorize(const struct api_server *server, const struct api_peer *peer,
+	const char *operation, const char *node, struct err *err);
 
 #endif

@@ -58,7 +58,7 @@ struct accounts *database_accounts(const struct database *database);
  * After a failure, such as no quorum, nothing is: call it again later. */
 void database_ensure_uuid(struct database *database);
 /* -ENOSPC: a plan that needs so many bytes would be refused. */
-int database_check_space(struct database *database, size_t bytes, struct err *err) MUST_CHECK;
+[[nodiscard]] int database_check_space(struct database *database, size_t bytes, struct err *err);
 /* Counters of the writer, where changes that wait for admission count as waiting; all are 0 without a member. */
 void database_writes(const struct database *database, struct writer_status *ret);
 

@@ -128,7 +128,7 @@ static void proxy_answer(struct proxy *t, int code, const char *text)
 
 		if (!t->sent.got && !t->sent.left && !t->sent.console &&
 			frame_put_json(&b, frames[i]) == 0)
-			(void)!stream_send(t->local, b.data, b.len);
+			(void)stream_send(t->local, b.data, b.len);
 		buf_wipe(&b);
 		json_free(frames[i]);
 	}

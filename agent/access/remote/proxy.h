@@ -37,7 +37,7 @@ void proxies_free(struct proxies *proxies);
 /* Takes the connection of a client on this server that wants to speak with the agent of this member. */
 void proxies_connect(struct proxies *proxies, int fd, const char *member);
 /* Takes a stream that the member has opened for one of its clients. A negative errno refuses it. */
-int proxies_accept(struct proxies *proxies, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int proxies_accept(struct proxies *proxies, struct link_stream *stream,
+	const char *member, const json *subject, struct err *err);
 
 #endif

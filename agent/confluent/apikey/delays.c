@@ -65,7 +65,7 @@ char *delays_members(struct delays *d, usec_t now)
 		const struct delays_member *member = &d->members[i];
 
 		if (slots_sum(member->late) >= MAX(DELAYS_MIN, slots_sum(d->attempts) / 10))
-			(void)!buf_printf(&names, "%s%s", names.len ? ", " : "", member->name);
+			(void)buf_printf(&names, "%s%s", names.len ? ", " : "", member->name);
 	}
 	return names.len ? buf_take(&names) : NULL;
 }

@@ -51,12 +51,12 @@ struct handshake {
 };
 
 /* Takes all bytes. -EPROTO ends the conversation; so does any byte while it is the server's turn. */
-int handshake_feed(
-	struct handshake *h, const unsigned char *data, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int handshake_feed(
+	struct handshake *h, const unsigned char *data, size_t len, struct err *err);
 /* In HANDSHAKE_DECISION: the node may go on. ret is to be sent. */
 void handshake_challenge(struct handshake *h, const unsigned char nonce[HANDSHAKE_NONCE_LEN],
 	unsigned char ret[HANDSHAKE_CHALLENGE_LEN]);
 /* Appends the answer for a node that is not armed and has a sealed key. -EMSGSIZE: the key is too long. */
-int handshake_sealed(const char *key, struct buf *out) MUST_CHECK;
+[[nodiscard]] int handshake_sealed(const char *key, struct buf *out);
 
 #endif

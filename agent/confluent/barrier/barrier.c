@@ -374,7 +374,7 @@ static void answer_on_done(bool complete, void *arg)
 	const struct barrier_wait *wait = arg;
 	CLEANUP(freep) char *withheld = xasprintf("%" PRId64, barrier_withheld_here(wait->barrier));
 
-	(void)!link_stream_send(wait->stream, withheld, strlen(withheld));
+	(void)link_stream_send(wait->stream, withheld, strlen(withheld));
 	link_stream_finish(
 		wait->stream, complete ? NULL : "confluent does not have that revision yet");
 }

@@ -105,7 +105,7 @@ void barrier_forget(struct barrier_wait *wait);
 /* Call it when the result of `applied` or `members` may have changed. NULL is fine. */
 void barrier_changed(struct barrier *barrier);
 /* Takes the question of another member; as channel_ops.open. */
-int barrier_accept(struct barrier *barrier, struct link_stream *stream, const json *subject,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int barrier_accept(
+	struct barrier *barrier, struct link_stream *stream, const json *subject, struct err *err);
 
 #endif

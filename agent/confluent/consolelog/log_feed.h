@@ -18,15 +18,15 @@ struct log_feed;
 typedef void log_feed_fn(const char *data, size_t len, void *arg);
 
 /* The feed pauses before each call of fn. -EBUSY: too many threads are reading. */
-int log_feed_new(struct log_feed **ret, const struct runtime *rt, const struct log_query *query,
-	log_feed_fn *fn, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int log_feed_new(struct log_feed **ret, const struct runtime *rt,
+	const struct log_query *query, log_feed_fn *fn, void *arg, struct err *err);
 void log_feed_resume(struct log_feed *feed);
 /* NULL is fine. */
 void log_feed_free(struct log_feed *feed);
 
 /* Answers a stream for SERVICE_CONSOLE_LOG, as channel_ops.open. The list `served` owns the answers that are under way. */
-int log_feed_accept(struct list *served, const struct runtime *rt, struct link_stream *stream,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int log_feed_accept(struct list *served, const struct runtime *rt,
+	struct link_stream *stream, const json *subject, struct err *err);
 /* Call it before the channel is freed. */
 void log_feed_end_all(struct list *served);
 

@@ -19,7 +19,7 @@ struct log_folder {
 
 struct log_folder log_folder_of(const struct conf *conf);
 /* Makes `path` final. It may block. */
-int log_folder_resolve(struct log_folder *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] int log_folder_resolve(struct log_folder *folder, struct err *err);
 void log_folder_done(struct log_folder *folder);
 
 #endif

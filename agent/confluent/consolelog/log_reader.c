@@ -153,7 +153,7 @@ static void reader_flush(struct reader *r)
 static void reader_send(struct reader *r, enum log_message kind, int64_t number, const char *text)
 {
 	assert(r->pending.len + LOG_MESSAGE_BYTES <= OUT_BYTES);
-	(void)!buf_printf(&r->pending, "%c%" PRId64 " %s\n", (char)kind, number, text);
+	(void)buf_printf(&r->pending, "%c%" PRId64 " %s\n", (char)kind, number, text);
 	if (r->pending.len + LOG_MESSAGE_BYTES > OUT_BYTES)
 		reader_flush(r);
 }

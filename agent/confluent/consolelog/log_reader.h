@@ -38,7 +38,7 @@ struct log_query {
 	int64_t lines; /* only the latest so many; 0: all */
 };
 
-int log_query_parse(const json *object, struct log_query *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int log_query_parse(const json *object, struct log_query *ret, struct err *err);
 void log_query_write(const struct log_query *query, json *object);
 
 /* Writes the messages to `out`. Blocks until all are written, or a write fails. */

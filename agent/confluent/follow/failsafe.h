@@ -34,8 +34,7 @@ void failsafe_poll(struct failsafe *failsafe, int64_t revision, usec_t now);
 /* When the last round began in which all of them had no quorum; 0: there was none. */
 usec_t failsafe_shared_at(const struct failsafe *failsafe);
 /* Takes the question of the member `asker`; as channel_ops.open. */
-int failsafe_accept(const struct member *member, const struct history *history,
-	struct link_stream *stream, const char *asker, const json *subject,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int failsafe_accept(const struct member *member, const struct history *history,
+	struct link_stream *stream, const char *asker, const json *subject, struct err *err);
 
 #endif

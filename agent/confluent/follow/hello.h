@@ -10,8 +10,8 @@
 #include "wire/json.h"
 
 /* Reads a file with a master key. secret_free() *ret. */
-int hello_read_key(char **ret, const char *folder, const char *name, struct err *err) MUST_CHECK;
+[[nodiscard]] int hello_read_key(char **ret, const char *folder, const char *name, struct err *err);
 /* Wipe *ret. */
-int hello_read(json **ret, const char *folder, const char *member, struct err *err) MUST_CHECK;
+[[nodiscard]] int hello_read(json **ret, const char *folder, const char *member, struct err *err);
 
 #endif

@@ -142,7 +142,7 @@ struct permit_kill_row {
 };
 /* The first row that is due counts. */
 extern const struct permit_kill_row permit_kills[PERMIT_KILLS];
-int permit_print_kills(struct buf *markdown) MUST_CHECK;
+[[nodiscard]] int permit_print_kills(struct buf *markdown);
 
 void permit_init(struct permit *p, usec_t now, sm_observe_fn *observe, void *arg);
 /* Somebody begins to wait for a revision. */

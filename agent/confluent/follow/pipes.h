@@ -21,6 +21,6 @@ void pipes_free(struct pipes *pipes); /* NULL is fine */
 /* Takes a connection to member.port: of this server's confluent, or of a remote command. */
 void pipes_hand_over(struct pipes *pipes, int fd, bool remote);
 /* Takes a stream of another member; as channel_ops.open. */
-int pipes_accept(struct pipes *pipes, struct link_stream *stream, struct err *err) MUST_CHECK;
+[[nodiscard]] int pipes_accept(struct pipes *pipes, struct link_stream *stream, struct err *err);
 
 #endif

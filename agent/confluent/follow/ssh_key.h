@@ -9,6 +9,6 @@
 #define SSH_KEYGEN "/usr/bin/ssh-keygen"
 
 /* Blocks for a tenth of a second. 0: the key opens; -EKEYREJECTED: it does not; else SSH_KEYGEN can't be run. */
-int ssh_key_open(const char *path, const char *passphrase) MUST_CHECK;
+[[nodiscard]] int ssh_key_open(const char *path, const char *passphrase);
 
 #endif

@@ -35,11 +35,11 @@ struct backend *backend_new(const struct backend_env *env, const char *member,
 	const struct program_client *client, const struct program_ops *ops, void *arg);
 void backend_free(struct backend *backend); /* NULL is fine */
 /* The errors of program_conn_send(). */
-int backend_send(struct backend *backend, enum frame_type type, const void *body, size_t len,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int backend_send(struct backend *backend, enum frame_type type, const void *body,
+	size_t len, struct err *err);
 /* Frames that are sent later follow the whole file. The file may be freed after this call. */
-int backend_send_file(
-	struct backend *backend, const struct api_file *file, struct err *err) MUST_CHECK;
+[[nodiscard]] int backend_send_file(
+	struct backend *backend, const struct api_file *file, struct err *err);
 size_t backend_queued(const struct backend *backend);
 void backend_pause(struct backend *backend, bool paused);
 

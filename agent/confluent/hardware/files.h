@@ -35,8 +35,8 @@ struct file_reader_ops {
 
 /* Reads a regular file from its beginning, whatever the position of fd, which stays the caller's. name: for errors.
  * Nothing is read before file_reader_next(). */
-int file_reader_new(struct file_reader **ret, struct loop *loop, int fd, const char *name,
-	const struct file_reader_ops *ops, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_reader_new(struct file_reader **ret, struct loop *loop, int fd,
+	const char *name, const struct file_reader_ops *ops, void *arg, struct err *err);
 void file_reader_next(struct file_reader *reader);
 void file_reader_free(struct file_reader *reader); /* NULL is fine */
 
@@ -49,8 +49,8 @@ struct file_writer_ops {
 };
 
 /* The file is made on the file system of this folder, a twentieth of which is left free. */
-int file_writer_new(struct file_writer **ret, struct loop *loop, const char *folder,
-	const struct file_writer_ops *ops, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_writer_new(struct file_writer **ret, struct loop *loop, const char *folder,
+	const struct file_writer_ops *ops, void *arg, struct err *err);
 /* Copies the bytes. */
 void file_writer_add(struct file_writer *writer, const void *data, size_t len);
 /* Bytes that are not in the file yet. */

@@ -77,10 +77,10 @@ bool hardware_only_lacks_logs(const struct hardware *hardware);
 /* The version of the program, such as "3.15.6"; NULL: it does not answer, or there is none. */
 const char *hardware_version(const struct hardware *hardware);
 /* Takes a stream that another member has opened (channel_ops.open). */
-int hardware_open(struct hardware *hardware, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_open(struct hardware *hardware, struct link_stream *stream,
+	const char *member, const json *subject, struct err *err);
 /* The same for a viewer of a video console (hardware/video.h). */
-int hardware_open_video(struct hardware *hardware, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int hardware_open_video(struct hardware *hardware, struct link_stream *stream,
+	const char *member, const json *subject, struct err *err);
 
 #endif

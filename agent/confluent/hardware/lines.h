@@ -44,8 +44,8 @@ struct line *lines_take(struct lines *lines, const char *member, enum api_identi
 	const struct program_ops *ops, void *arg);
 /* Sends the files that the client's request names, then the request with the path and the file of the part. -EPIPE: the
  * connection had ended, and nothing was carried out. */
-int line_send(struct line *line, const struct api_request *req,
-	const struct api_hardware_part *part, struct err *err) MUST_CHECK;
+[[nodiscard]] int line_send(struct line *line, const struct api_request *req,
+	const struct api_hardware_part *part, struct err *err);
 /* True: the failure is on the way to another member. */
 bool line_is_unreachable(const struct line *line, int rc);
 /* What to tell the user about a failure: a program_ops.closed, or a line_send(). */

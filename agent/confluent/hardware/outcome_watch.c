@@ -122,7 +122,7 @@ static uint64_t watch_login_sum(
 	uint64_t sum;
 
 	db_node_value(db, node, BMC, &value);
-	(void)!db_node_text(db, node, &value, &address, NULL);
+	(void)db_node_text(db, node, &value, &address, NULL);
 	sum = watch_mix(w, 0, buf_cstr(&address), address.len);
 	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++) {
 		CLEANUP(secret_freep) char *opened = NULL;

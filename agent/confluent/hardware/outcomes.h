@@ -90,7 +90,7 @@ uint64_t outcomes_digest(const struct outcomes *o);
 /* The latest seen_at of all logins; 0: there is none. */
 int64_t outcomes_logins_seen_at(const struct outcomes *o);
 /* Appends a line for each node. */
-int outcomes_print(const struct outcomes *o, struct buf *b) MUST_CHECK;
+[[nodiscard]] int outcomes_print(const struct outcomes *o, struct buf *b);
 /* Takes such lines, which it overwrites, and skips invalid ones. Their outcomes count from now on, so no clock matters. */
 void outcomes_parse(struct outcomes *o, char *text, int64_t logins_seen_at, usec_t now);
 

@@ -304,7 +304,7 @@ static void program_on_probe_frame(const struct frame *frame, void *arg)
 	const char *version;
 
 	if (frame->type == FRAME_JSON && frame->len <= 4 * ERR_TEXT_MAX)
-		(void)!json_parse(frame->body, frame->len, &answer, NULL);
+		(void)json_parse(frame->body, frame->len, &answer, NULL);
 	if (program->probed_version && json_get(answer, "_requestdone"))
 		return;
 	if (program->probed_version) {

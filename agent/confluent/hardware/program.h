@@ -115,12 +115,12 @@ void program_shut_down(struct program *program, struct program_conn **conn);
 void program_conn_free(struct program_conn *conn); /* NULL is fine */
 /* -EACCES: the client may not ask for this; nothing was sent. -ENOBUFS: too much is queued. -EPIPE: the connection has
  * ended. -EREMOTE, -EAGAIN: the console can't be started here now. -ENOENT: this server can't give video. */
-int program_conn_send(struct program_conn *conn, enum frame_type type, const void *body, size_t len,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int program_conn_send(struct program_conn *conn, enum frame_type type,
+	const void *body, size_t len, struct err *err);
 /* Passes an open file. announcement: {"filename":…,"mode":…}; later requests on this connection name the file so. fd
  * stays the caller's. */
-int program_conn_send_file(struct program_conn *conn, const void *announcement, size_t len, int fd,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int program_conn_send_file(
+	struct program_conn *conn, const void *announcement, size_t len, int fd, struct err *err);
 size_t program_conn_queued(const struct program_conn *conn);
 /* While paused, `frame` is not called. */
 void program_conn_pause(struct program_conn *conn, bool paused);

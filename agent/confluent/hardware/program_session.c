@@ -110,7 +110,7 @@ void program_session_answered(struct program_session **slot, const struct frame 
 	if (!session || session->started)
 		return;
 	if (frame->type == FRAME_JSON && json_parse(frame->body, frame->len, &answer, NULL) == 0)
-		(void)!json_i64(answer, "errorcode", &code, NULL);
+		(void)json_i64(answer, "errorcode", &code, NULL);
 	session->started = true;
 	if (code)
 		program_session_free(TAKE(*slot));

@@ -30,9 +30,8 @@ struct program_session_config {
 };
 
 /* Call it before the request `start` is sent. It replaces the session in the slot, unless it refuses the request. */
-int program_session_start(struct program_session **slot,
-	const struct program_session_config *config, const struct envelope *e,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int program_session_start(struct program_session **slot,
+	const struct program_session_config *config, const struct envelope *e, struct err *err);
 /* NULL is fine. */
 void program_session_free(struct program_session *session);
 /* Call it when the observer's verdict on the console may have changed. */

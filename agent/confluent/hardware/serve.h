@@ -36,7 +36,7 @@ void serve_done(struct serve *serve);
 /* What the opening side says about a stream; the caller frees it. */
 json *serve_subject(const struct program_client *client);
 /* Takes a stream that the member has opened. A negative errno refuses it. */
-int serve_open(struct serve *serve, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int serve_open(struct serve *serve, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err);
 
 #endif

@@ -165,7 +165,7 @@ static bool session_started(struct session *s, const json *message)
 		s->state = REFUSED;
 		return true;
 	}
-	(void)!json_str(message, "error", &text, NULL);
+	(void)json_str(message, "error", &text, NULL);
 	session_try_again(s, text);
 	return false;
 }

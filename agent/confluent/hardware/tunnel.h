@@ -30,13 +30,13 @@ void tunnel_free(struct tunnel *tunnel, const char *why);
 void tunnel_finish(struct tunnel *tunnel, const char *why);
 
 /* One of these comes first. */
-int tunnel_open(struct tunnel *tunnel, struct channel *channel, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int tunnel_open(struct tunnel *tunnel, struct channel *channel, const char *member,
+	const json *subject, struct err *err);
 void tunnel_take(struct tunnel *tunnel, struct link_stream *stream);
 
 /* -ENOBUFS: too much is queued; -EPIPE: the stream has ended. */
-int tunnel_send(
-	struct tunnel *tunnel, enum frame_type type, const void *body, size_t len) MUST_CHECK;
+[[nodiscard]] int tunnel_send(
+	struct tunnel *tunnel, enum frame_type type, const void *body, size_t len);
 size_t tunnel_queued(const struct tunnel *tunnel);
 /* While paused, `frame` is not called, and the other member stops when the window is full. */
 void tunnel_pause(struct tunnel *tunnel, bool paused);

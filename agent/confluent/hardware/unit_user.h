@@ -11,6 +11,7 @@
 
 /* root is put before systemd's folders, and is "" except in tests. -ENOENT: there is no such unit, or its user is unknown. Blocks
  * on the disk and on the name service. */
-int unit_user_find(const char *root, const char *unit, uid_t *ret_uid, gid_t *ret_gid) MUST_CHECK;
+[[nodiscard]] int unit_user_find(
+	const char *root, const char *unit, uid_t *ret_uid, gid_t *ret_gid);
 
 #endif

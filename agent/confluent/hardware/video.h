@@ -41,7 +41,7 @@ const char *video_session(const json *answer);
 json *videos_offer(struct videos *videos, const struct api_request *req, const char *node,
 	const char *member, const char *session);
 /* Takes a stream that another member has opened for a viewer; as channel_ops.open. */
-int videos_accept(struct videos *videos, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int videos_accept(struct videos *videos, struct link_stream *stream,
+	const char *member, const json *subject, struct err *err);
 
 #endif

@@ -20,9 +20,9 @@ struct video_pipe *video_pipe_new(struct loop *loop, video_pipe_fn *ended, void 
 void video_pipe_free(struct video_pipe *pipe); /* NULL is fine */
 
 /* Each of these adds an end. Add two, or free the pipe, before control returns to the loop. fd is taken over in any case. */
-int video_pipe_add_socket(struct video_pipe *pipe, int fd, struct err *err) MUST_CHECK;
-int video_pipe_add_member(struct video_pipe *pipe, struct channel *channel, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int video_pipe_add_socket(struct video_pipe *pipe, int fd, struct err *err);
+[[nodiscard]] int video_pipe_add_member(struct video_pipe *pipe, struct channel *channel,
+	const char *member, const json *subject, struct err *err);
 void video_pipe_add_stream(struct video_pipe *pipe, struct link_stream *stream);
 
 #endif

@@ -32,7 +32,7 @@ bool prober_is_starting(const struct prober *prober);
 /* Returns when the network of the node's BMC last answered this member after a silent round; 0: never. prober may be NULL. */
 usec_t prober_returned_at(const struct prober *prober, const char *node);
 /* Takes the question of another member; as channel_ops.open. */
-int prober_accept(struct prober *prober, struct link_stream *stream, struct err *err) MUST_CHECK;
+[[nodiscard]] int prober_accept(struct prober *prober, struct link_stream *stream, struct err *err);
 
 /* record: as in record/reach_record.h, valid during the call. NULL: this member does not probe. */
 typedef void prober_test_fn(const char *record, void *arg);

@@ -87,13 +87,6 @@ static void host_look_up(struct host *host, const char *name, int flags)
 	freeaddrinfo(found);
 }
 
-static char *lower(char *text)
-{
-	for (char *c = text; *c; c++)
-		*c = text_lower(*c);
-	return text;
-}
-
 static void batch_finish(struct batch *b, struct entry *entry)
 {
 	if (!atomic_exchange(&entry->resolved, true))
@@ -109,7 +102,8 @@ static void batch_read_line(struct batch *b, char *line)
 	line[strcspn(line, "#")] = '\0';
 	address = text_take_word(&rest, BLANKS);
 	while (address && (name = text_take_word(&rest, BLANKS))) {
-		if (!noderange_list_find(&b->names, lower(name), strlen(name), &number))
+		if (!noderange_list_find(
+			    &b->names, text_lower_all(name, strlen(name)), strlen(name), &number))
 			continue;
 		host_look_up(&b->entries[number].host, address, AI_NUMERICHOST);
 		if (b->entries[number].host.n)
@@ -179,7 +173,7 @@ static void batch_run(struct batch *b, usec_t until)
 /* Returns the number of the name in the batch; NO_NAME: *ret is complete. */
 static uint32_t batch_add(struct batch *b, const char *name, struct host *ret)
 {
-	CLEANUP(freep) char *folded = lower(xstrdup(name));
+	CLEANUP(freep) char *folded = text_lower_all(xstrdup(name), strlen(name));
 	uint32_t number;
 
 	*ret = (struct host){};

@@ -11,6 +11,6 @@ struct tls;
 
 /* Restricts a server's session to the list in confluent's folder, or to confluent's default. The file is read for each
  * connection, as confluent does. Fails if the file is unreadable or the list is invalid. */
-int ciphers_apply(struct tls *tls, const char *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] int ciphers_apply(struct tls *tls, const char *folder, struct err *err);
 
 #endif

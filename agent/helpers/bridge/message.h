@@ -52,7 +52,7 @@ json *message_new(const char *op);
 /* Sends a frame, and wipes the message. fd: a descriptor of which a copy goes along, or -1. */
 int message_send(struct stream *stream, json *message, int fd);
 /* Consumes a frame. 1: *ret is its value, with a text frame as a JSON text; 0: more bytes are needed; else an error. */
-int message_take(struct buf *received, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int message_take(struct buf *received, json **ret, struct err *err);
 
 /* Members that are missing, or of another type, are NULL, 0 and false. */
 const char *message_text(const json *message, const char *path);

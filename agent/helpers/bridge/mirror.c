@@ -477,7 +477,7 @@ void mirror_end(struct mirror *m, enum mirror_area area)
 
 	mirror_foreach (e, m, area) {
 		if (e->listing != m->listings[area])
-			(void)!mirror_put(m, area, e->name, NULL, 0);
+			(void)mirror_put(m, area, e->name, NULL, 0);
 	}
 }
 

@@ -53,8 +53,8 @@ void mirror_free(struct mirror *m);
 
 void mirror_begin(struct mirror *m, enum mirror_area area);
 /* entry: the text of a JSON object, or NULL. -EINVAL: it is none. */
-int mirror_put(struct mirror *m, enum mirror_area area, const char *name, const char *entry,
-	usec_t now) MUST_CHECK;
+[[nodiscard]] int mirror_put(
+	struct mirror *m, enum mirror_area area, const char *name, const char *entry, usec_t now);
 void mirror_end(struct mirror *m, enum mirror_area area);
 void mirror_complete(struct mirror *m, int64_t revision);
 /* The node that was just put has a change that passes bulk changes. */
@@ -79,7 +79,7 @@ void mirror_reopen(struct mirror *m, const char *former, usec_t since);
 
 /* Appends the database for a load, without consoles and not serving; the rest follows by calls. empty: all of it does, which
  * finds out what has made former loads fail. A call that was under way is forgotten. */
-int mirror_load(struct mirror *m, bool empty, struct buf *b) MUST_CHECK;
+[[nodiscard]] int mirror_load(struct mirror *m, bool empty, struct buf *b);
 /* Before the first load: confluent has this node from a former bridge, and may have its console open. */
 void mirror_inherit(struct mirror *m, const char *node);
 /* Confluent is not running, so it will have no open console at its next load. */

@@ -22,10 +22,10 @@ struct confluent_keys;
 /* Appends the message with its header. A member `cryptpass`, "SALT!HASH" in base64, becomes two byte strings.
  * With `keys`, the nodes' `secret.*` are encrypted as every confluent does it. For version 3 that takes longer than all the rest
  * of a new node, and each node has a copy of its groups' secrets. */
-int pack_put(struct buf *b, const json *message, const struct confluent_keys *keys) MUST_CHECK;
+[[nodiscard]] int pack_put(struct buf *b, const json *message, const struct confluent_keys *keys);
 /* Consumes a message. 1: *ret is the message, or NULL for length 0; 0: more bytes are needed; else an error, which is final
  * for the connection. A member of the map that JSON can't hold is null, and a call that is nested too deeply has only its
  * `xid`: it can still be answered. */
-int pack_take(struct buf *received, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int pack_take(struct buf *received, json **ret, struct err *err);
 
 #endif

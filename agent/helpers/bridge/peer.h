@@ -13,8 +13,8 @@
 struct stream;
 
 /* Appends it in DER. */
-int peer_add_certificate(struct stream *stream, struct buf *der, struct err *err) MUST_CHECK;
+[[nodiscard]] int peer_add_certificate(struct stream *stream, struct buf *der, struct err *err);
 /* 0: it has the certificate in confluent's folder. */
-int peer_check(const char *folder, struct stream *stream, struct err *err) MUST_CHECK;
+[[nodiscard]] int peer_check(const char *folder, struct stream *stream, struct err *err);
 
 #endif

@@ -17,7 +17,7 @@ struct translation {
 };
 
 /* member: the name of this one. -EINVAL with a text for confluent's client. */
-int translate(const json *call, const char *member, const struct mirror *mirror,
-	struct translation *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int translate(const json *call, const char *member, const struct mirror *mirror,
+	struct translation *ret, struct err *err);
 
 #endif

@@ -66,6 +66,6 @@ const char *guard_trouble(const struct guard_client *client);
 bool guard_finds_no_process(const struct guard_client *client);
 
 /* For the bridge: sends the guard at this socket a deadline, or 0 for none, and awaits no answer. */
-int guard_send_deadline(const char *path, usec_t until) MUST_CHECK;
+[[nodiscard]] int guard_send_deadline(const char *path, usec_t until);
 
 #endif

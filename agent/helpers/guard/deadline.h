@@ -18,10 +18,10 @@ struct deadline {
 
 /* *ret_until: the stored deadline; 0: there is none; `now`: the file can't be read, so there may have been any.
  * -EALREADY: another guard has locked the file. */
-int deadline_open(struct deadline *deadline, const char *path, usec_t now, usec_t *ret_until,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int deadline_open(struct deadline *deadline, const char *path, usec_t now,
+	usec_t *ret_until, struct err *err);
 /* Allocates no memory. 0: no deadline. */
-int deadline_save(const struct deadline *deadline, usec_t until) MUST_CHECK;
+[[nodiscard]] int deadline_save(const struct deadline *deadline, usec_t until);
 void deadline_close(struct deadline *deadline);
 
 #endif

@@ -13,10 +13,10 @@
 
 /* The number of processes of the unit. -ENOENT: the unit is not running. -EPERM: the group has this process or the
  * first one of the system in it, and must not be ended. -EINVAL: the list of processes has something else in it than numbers. */
-int group_count(const char *unit) MUST_CHECK;
+[[nodiscard]] int group_count(const char *unit);
 /* Kills the processes of the unit, and returns how many are still there. Call it again until there are none. Errors are
  * those of group_count(). */
-int group_kill(const char *unit) MUST_CHECK;
+[[nodiscard]] int group_kill(const char *unit);
 /* What such an error means, with the remedy. */
 const char *group_error(int rc);
 

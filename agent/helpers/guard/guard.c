@@ -168,7 +168,7 @@ static bool guard_receive(struct guard *guard)
 	return true;
 }
 
-static NORETURN void guard_wait(struct guard *guard)
+[[noreturn]] static void guard_wait(struct guard *guard)
 {
 	struct pollfd fds[] = {
 		{.fd = guard->socket, .events = POLLIN}, {.fd = guard->timer, .events = POLLIN}};

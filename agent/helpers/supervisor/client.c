@@ -121,7 +121,7 @@ static void supervisor_client_send(struct supervisor_client *client, int which)
 		return;
 	order->id = ++client->last_id;
 	/* if it can't be sent, the stream ends, and it is sent after the next connect */
-	(void)!supervisor_message_send(client->stream, supervisor_order_new(order));
+	(void)supervisor_message_send(client->stream, supervisor_order_new(order));
 }
 
 static void supervisor_client_send_open(struct supervisor_client *client)

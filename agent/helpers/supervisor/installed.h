@@ -54,8 +54,8 @@ struct installed_files installed_stat(const char *program);
  * user also runs the files of a release archive, which keep the uid of their builder, but none of confluent's user.
  * Without that option every program passes: nobody but root has chosen the system's folders. So does a trusted one,
  * unless the caller is advisory and need not run it. */
-int installed_check_owner(
-	const struct installed *installed, const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int installed_check_owner(
+	const struct installed *installed, const char *path, struct err *err);
 
 /* The path of the program that restores snapshots for this etcd, beside it or in the system's folders; new. NULL: err names
  * the remedy. etcd: its path, or NULL. version: "" if it is not known. */

@@ -13,8 +13,8 @@ bool launch_is_unit(void);
 /* Starts `program --etcd -c config`, in a session of its own: it goes on when this process ends. program NULL: this
  * program; config NULL: the default one. It logs to LAUNCH_LOG in `folder`, paths.etcd_dir, which is made if it is
  * missing. Returns the process; its end has to be waited for. */
-pid_t launch_supervisor(
-	const char *program, const char *config, const char *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] pid_t launch_supervisor(
+	const char *program, const char *config, const char *folder, struct err *err);
 
 #define LAUNCH_LOG     "log"
 #define LAUNCH_LOG_MAX ((off_t)4 << 20)

@@ -47,19 +47,19 @@ struct supervisor_answer {
 
 json *supervisor_order_new(const struct supervisor_order *order);
 /* -ENOSYS: this version does not know the order; ret->id is set. -EINVAL: malformed. */
-int supervisor_order_read(
-	const json *message, struct supervisor_order *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int supervisor_order_read(
+	const json *message, struct supervisor_order *ret, struct err *err);
 
 json *supervisor_answer_new(const struct supervisor_answer *answer);
 json *supervisor_status_new(const struct supervisor_status *status);
 /* 1: *answer is set; 0: *status is; -EINVAL: malformed. */
-int supervisor_reply_read(const json *message, struct supervisor_answer *answer,
-	struct supervisor_status *status, struct err *err) MUST_CHECK;
+[[nodiscard]] int supervisor_reply_read(const json *message, struct supervisor_answer *answer,
+	struct supervisor_status *status, struct err *err);
 
 /* Takes the message. */
-int supervisor_message_send(struct stream *stream, json *message) MUST_CHECK;
+[[nodiscard]] int supervisor_message_send(struct stream *stream, json *message);
 /* Takes the first message out of the bytes received. 1: *ret is new; 0: more bytes are needed; else the connection has
  * to end. */
-int supervisor_message_take(struct buf *received, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int supervisor_message_take(struct buf *received, json **ret, struct err *err);
 
 #endif

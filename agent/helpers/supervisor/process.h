@@ -29,8 +29,8 @@ struct process_config {
 };
 
 /* Must be called on the thread that lives as long as the process. Waits until the kernel has opened the program. */
-int process_new(
-	struct process **ret, const struct process_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int process_new(
+	struct process **ret, const struct process_config *config, struct err *err);
 /* SIGTERM, and SIGKILL after PROCESS_GRACE. No effect the second time. */
 void process_stop(struct process *process);
 bool process_stopping(const struct process *process);

@@ -26,8 +26,8 @@ typedef void server_order_fn(
 	const struct supervisor_order *order, struct server_reply reply, void *arg);
 
 /* Listens at path, or at the socket that systemd has passed to this process. */
-int server_new(struct server **ret, struct loop *loop, const char *path, server_order_fn *fn,
-	void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int server_new(struct server **ret, struct loop *loop, const char *path,
+	server_order_fn *fn, void *arg, struct err *err);
 void server_free(struct server *server);
 /* A client that has gone is fine. */
 void server_answer(struct server *server, struct server_reply reply, int rc, const char *why);

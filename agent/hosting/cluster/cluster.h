@@ -56,8 +56,8 @@ void cluster_changed(struct cluster *cluster);
 /* Another server has reached this one at `address`: a private etcd moves there. 0: there is nothing to do. 1: the
  * move has begun, and done is called once, from the loop; call cluster_end_opening() then. */
 typedef void cluster_done_fn(int rc, const char *why, void *arg);
-int cluster_open(struct cluster *cluster, const char *address, cluster_done_fn *done, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int cluster_open(struct cluster *cluster, const char *address, cluster_done_fn *done,
+	void *arg, struct err *err);
 void cluster_end_opening(struct cluster *cluster);
 
 /* etcd's members as this member knows them; n is 0 before anything is known. */

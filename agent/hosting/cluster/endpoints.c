@@ -79,7 +79,7 @@ static char *endpoints_describe_keys(const struct runtime *rt)
 	CLEANUP(freep) char *setup = local_etcd_setup_text(rt->conf, bundle, "");
 	char issuer[SEAL_KEY_ID_LEN + 1] = "";
 
-	(void)!seal_key_id(bundle->key, issuer, NULL);
+	(void)seal_key_id(bundle->key, issuer, NULL);
 	return xasprintf("%s %s", issuer, setup);
 }
 
@@ -174,7 +174,7 @@ static void endpoints_add_ports(const struct cluster_endpoints_config *c,
 	if (text_eq(m->host, c->rt->identity->name))
 		host.client_port = c->rt->conf->etcd.client_port;
 	if (kv && !host.client_port)
-		(void)!etcd_host_decode(&host, kv->value, kv->value_len, NULL);
+		(void)etcd_host_decode(&host, kv->value, kv->value_len, NULL);
 	if (m->learner || !*m->host || !address || !host.client_port)
 		return;
 	CLEANUP(freep) char *next = local_etcd_url(address, host.client_port);

@@ -60,15 +60,15 @@ static char *initial_cluster(const struct local_etcd_setup *setup, const char *p
 {
 	struct buf b = BUF_INIT(CONFIG_MAX);
 
-	(void)!buf_printf(&b, "%s=%s", setup->name, peer);
+	(void)buf_printf(&b, "%s=%s", setup->name, peer);
 	for (size_t i = 0; i < setup->n_others; i++) {
 		const struct etcd_member *m = &setup->others[i];
 
 		/* etcd compares the URLs only; one that has never started has no name yet */
 		if (*m->name)
-			(void)!buf_printf(&b, ",%s=%s", m->name, m->peer);
+			(void)buf_printf(&b, ",%s=%s", m->name, m->peer);
 		else
-			(void)!buf_printf(&b, ",new-%" PRIx64 "=%s", m->id, m->peer);
+			(void)buf_printf(&b, ",new-%" PRIx64 "=%s", m->id, m->peer);
 	}
 	return buf_take(&b);
 }
@@ -117,11 +117,11 @@ void cluster_files_read(struct cluster_files_facts *ret, const struct conf *conf
 	bool trial = false;
 
 	if (file_read(path, &b, NULL) == 0 && json_parse(buf_cstr(&b), b.len, &config, NULL) == 0) {
-		(void)!json_str_or(config, "initial-cluster-token", "", &owner, NULL);
-		(void)!json_str_or(config, "collective-from", "", &from, NULL);
-		(void)!json_str_or(config, "collective-setup", "", &setup, NULL);
-		(void)!json_i64_or(config, "collective-made", 0, &made, NULL);
-		(void)!json_bool_or(config, "collective-trial", false, &trial, NULL);
+		(void)json_str_or(config, "initial-cluster-token", "", &owner, NULL);
+		(void)json_str_or(config, "collective-from", "", &from, NULL);
+		(void)json_str_or(config, "collective-setup", "", &setup, NULL);
+		(void)json_i64_or(config, "collective-made", 0, &made, NULL);
+		(void)json_bool_or(config, "collective-trial", false, &trial, NULL);
 	}
 	*ret = (struct cluster_files_facts){.owner = xstrdup(owner),
 		.from = xstrdup(from),

@@ -22,8 +22,8 @@ struct writes;
 #define CLUSTER_MARKER	       "cfg/etcd" /* in the configuration folder */
 
 /* All files that etcd reads. now: wall time. */
-int cluster_files(struct writes **ret, const struct conf *conf,
-	const struct local_etcd_setup *setup, bool joins, usec_t now, struct err *err) MUST_CHECK;
+[[nodiscard]] int cluster_files(struct writes **ret, const struct conf *conf,
+	const struct local_etcd_setup *setup, bool joins, usec_t now, struct err *err);
 
 /* etcd's election timeout. The loss of its leader delays a failover by more than twice that: the election, and an
  * extension of every lease. A site that needs tolerance for slow disks more than a quick failover has a longer
@@ -55,10 +55,10 @@ struct cluster_marker {
 };
 #define CLUSTER_MARKER_MAX 512
 /* The part of cluster_marker_load() that can fail. It does not log. Returns 1, or 0 if there is no marker. */
-int cluster_marker_read(const char *config_dir, struct buf *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int cluster_marker_read(const char *config_dir, struct buf *ret, struct err *err);
 /* A marker that is missing or damaged has the ids 0. */
-int cluster_marker_load(
-	struct cluster_marker *ret, const char *config_dir, struct err *err) MUST_CHECK;
+[[nodiscard]] int cluster_marker_load(
+	struct cluster_marker *ret, const char *config_dir, struct err *err);
 /* Adds it to the files to be written. id 0: removes it. */
 void cluster_marker_write(
 	struct writes *writes, const struct cluster_marker *marker, const char *config_dir);

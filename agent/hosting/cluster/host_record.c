@@ -183,7 +183,7 @@ static const char *host_record_installed(const struct host_record_view *view, st
 
 	/* the supervisor learns the others' versions only with the order to start */
 	if (host_record_is_new(view) && process->programs.n) {
-		(void)!etcd_version_pick(&process->programs, view->versions, &chosen, unfit);
+		(void)etcd_version_pick(&process->programs, view->versions, &chosen, unfit);
 		return process->programs.at[chosen];
 	}
 	if (process->unfit)
@@ -192,7 +192,7 @@ static const char *host_record_installed(const struct host_record_view *view, st
 	 * etcd with a program that can't read the data. */
 	else if ((!process->programs.n && *process->installed) ||
 		 etcd_version_is_older(process->running, process->installed))
-		(void)!etcd_version_check(process->installed, view->versions, unfit);
+		(void)etcd_version_check(process->installed, view->versions, unfit);
 	return process->installed;
 }
 

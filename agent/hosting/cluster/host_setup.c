@@ -63,7 +63,7 @@ static void host_setup_describe(struct host_setup *setup, const struct host_setu
 	int election = cluster_files_election_ms(source->conf);
 	etcd_record_key issuer = "";
 
-	(void)!seal_key_id(bundle->key, issuer, NULL);
+	(void)seal_key_id(bundle->key, issuer, NULL);
 	digest_text(digest, text);
 	digest_add(digest, &election, sizeof(election));
 	digest_addresses(digest);

@@ -42,7 +42,7 @@ char *links_unreached(const struct links *links);
 void links_read(struct member *member, struct stopping_etcd *etcd);
 /* -EBUSY: without this server, the voters on active servers, or those of them that work, would lack a majority
  * because of such links. */
-int links_check(struct member *member, const struct etcd_health *health,
-	const struct etcd_members_record *members, const char *server, struct err *err) MUST_CHECK;
+[[nodiscard]] int links_check(struct member *member, const struct etcd_health *health,
+	const struct etcd_members_record *members, const char *server, struct err *err);
 
 #endif

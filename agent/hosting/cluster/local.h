@@ -33,8 +33,8 @@ struct local_etcd_config {
 	void *arg;
 };
 
-int local_etcd_new(struct local_etcd **ret, const struct local_etcd_config *config,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int local_etcd_new(
+	struct local_etcd **ret, const struct local_etcd_config *config, struct err *err);
 /* etcd goes on. NULL is fine. */
 void local_etcd_free(struct local_etcd *local);
 
@@ -79,21 +79,21 @@ typedef void local_etcd_done_fn(int rc, const char *why, void *arg);
 
 /* Writes all files and sees that etcd runs with them; it is restarted only if it has to be, or has failed. One operation at
  * a time: -EBUSY. done is called once, from the loop, unless the object is freed before. */
-int local_etcd_run(struct local_etcd *local, const struct local_etcd_setup *setup,
+[[nodiscard]] int local_etcd_run(struct local_etcd *local, const struct local_etcd_setup *setup,
 	enum local_etcd_start start, usec_t timeout, local_etcd_done_fn *done, void *arg,
-	struct err *err) MUST_CHECK;
+	struct err *err);
 /* "data-20261223-034512", new. Two names of the same second differ, and the later one sorts after the other. */
 char *local_etcd_aside_name(void);
 /* Stops etcd, even if there are no data, and renames its data folder, so that nothing is lost. name NULL: the next one of
  * local_etcd_aside_name(). The marker is removed. See cluster/aside.h. */
-int local_etcd_set_aside(struct local_etcd *local, const char *name, local_etcd_done_fn *done,
-	void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int local_etcd_set_aside(struct local_etcd *local, const char *name,
+	local_etcd_done_fn *done, void *arg, struct err *err);
 /* The data that were set aside are being put back: adds their marker to the files to be written. */
 void local_etcd_mark(
 	struct local_etcd *local, struct writes *writes, uint64_t cluster_id, uint64_t id);
 /* Makes a client for the etcd of the last local_etcd_run(). */
-int local_etcd_client(
-	const struct local_etcd *local, struct etcd **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int local_etcd_client(
+	const struct local_etcd *local, struct etcd **ret, struct err *err);
 bool local_etcd_busy(const struct local_etcd *local);
 /* Calls ready once, from the loop, as soon as no operation is under way. One caller at a time. */
 void local_etcd_wait(struct local_etcd *local, void (*ready)(void *arg), void *arg);

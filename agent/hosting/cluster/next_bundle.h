@@ -11,11 +11,11 @@ struct bundle;
 struct conf;
 
 /* An etcd of the collective's own, which begins on this server, at url. prefix: of the keys, as now. */
-int next_bundle_own(struct bundle **ret, const struct bundle *present, const char *url,
-	const char *prefix, struct err *err) MUST_CHECK;
+[[nodiscard]] int next_bundle_own(struct bundle **ret, const struct bundle *present,
+	const char *url, const char *prefix, struct err *err);
 /* The etcd that conf names in etcd.*. Reads small files. */
-int next_bundle_external(struct bundle **ret, const struct bundle *present, const struct conf *conf,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int next_bundle_external(struct bundle **ret, const struct bundle *present,
+	const struct conf *conf, struct err *err);
 
 /* Stands for the endpoints in a collective.conf; "": it has none. A member uses those instead of the ones in the bundle, so
  * they must be the same, unless the collective runs its own etcd. */

@@ -36,7 +36,7 @@ void builtin_etcd_free(struct builtin_etcd *etcd);
 const struct sm *builtin_etcd_state(const struct builtin_etcd *etcd);
 
 /* Call it when this server has become a member, and before it ceases to be one. */
-int builtin_etcd_attach(struct builtin_etcd *etcd, struct err *err) MUST_CHECK;
+[[nodiscard]] int builtin_etcd_attach(struct builtin_etcd *etcd, struct err *err);
 void builtin_etcd_detach(struct builtin_etcd *etcd);
 
 /* See member/own_etcd.h; the operations are for the modules that may not include this header. */
@@ -60,7 +60,7 @@ void builtin_etcd_go_on(struct builtin_etcd *etcd);
 /* Fills in what is known of this server's etcd without reading its files. */
 void builtin_etcd_describe(const struct builtin_etcd *etcd, struct peers_state *ret);
 /* -ENOENT: the program that a rescue needs is not installed. Only for a member. */
-int builtin_etcd_can_restore(const struct builtin_etcd *etcd, struct err *err) MUST_CHECK;
+[[nodiscard]] int builtin_etcd_can_restore(const struct builtin_etcd *etcd, struct err *err);
 /* A request to replace etcd by a new one with this server alone (rescue/rescue.h), and to start the membership again
  * with it. It never waits for its turn, because the administrator has decided on the present facts: after an error
  * there is no request. Once it is cancelled, the rescue goes on.
@@ -69,8 +69,8 @@ int builtin_etcd_can_restore(const struct builtin_etcd *etcd, struct err *err) M
  * done gets -EINPROGRESS: the rescue goes on by itself, and why says what is in the way. -ERESTART: the new etcd is in
  * place, but the member could not be started. -ESTALE: another server was rescued. Except with -ESHUTDOWN, why says
  * what was changed. */
-int builtin_etcd_rescue(struct builtin_etcd *etcd, const char *file, const char *actor,
-	int64_t newest, own_etcd_done_fn *done, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int builtin_etcd_rescue(struct builtin_etcd *etcd, const char *file,
+	const char *actor, int64_t newest, own_etcd_done_fn *done, void *arg, struct err *err);
 bool builtin_etcd_is_rescuing(const struct builtin_etcd *etcd);
 /* What the rescue does or waits for; NULL: there is none. */
 const char *builtin_etcd_rescue_step(const struct builtin_etcd *etcd);

@@ -119,7 +119,7 @@ static void migration_on_host(const struct store_kv *kv, void *arg)
 
 /* conf: names the etcd to which the collective is to move. -EPERM: other members have another one in their collective.conf,
  * which has no effect now, but would have after the move. */
-static int MUST_CHECK migration_check_conf(
+[[nodiscard]] static int migration_check_conf(
 	const struct local_env *env, const struct conf *conf, struct err *err)
 {
 	struct stray_search search = {.env = env};

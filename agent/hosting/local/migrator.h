@@ -38,8 +38,8 @@ void migrator_detach(struct migrator *m);
 
 /* own: to an etcd of the collective's own, which begins on this server; otherwise to the one in etcd.* of collective.conf.
  * actor: for the history. The member must have quorum. ops must outlive the migration. An error: nothing has begun. */
-int migrator_begin(struct migrator *m, bool own, const char *actor, const struct migrator_ops *ops,
-	void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int migrator_begin(struct migrator *m, bool own, const char *actor,
+	const struct migrator_ops *ops, void *arg, struct err *err);
 /* Stops the migration that this server carries out. True: there was one, and it will not move the collective. */
 bool migrator_stop(struct migrator *m, const char *why);
 /* Nothing is called for arg any more. The migration is given up, unless it is too late. */

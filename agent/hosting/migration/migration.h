@@ -47,8 +47,8 @@ struct migration_config {
 };
 
 /* What config points to must outlive the migration. */
-int migration_new(
-	struct migration **ret, const struct migration_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int migration_new(
+	struct migration **ret, const struct migration_config *config, struct err *err);
 /* Nothing that could move the collective is sent any more. done is called in any case: with 0 only if the last step had been
  * sent already, and is applied. Do not call it from one of the callbacks. */
 void migration_stop(struct migration *migration, const char *why);

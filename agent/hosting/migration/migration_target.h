@@ -25,8 +25,8 @@ struct migration_target_config {
 	void *arg;
 };
 
-int migration_target_new(struct migration_target **ret,
-	const struct migration_target_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int migration_target_new(struct migration_target **ret,
+	const struct migration_target_config *config, struct err *err);
 /* What was written stays. NULL is fine. */
 void migration_target_free(struct migration_target *target);
 

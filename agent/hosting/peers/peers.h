@@ -107,8 +107,8 @@ char *peers_unknown_member(const struct peers *peers);
 const char *peers_address_missing(const struct peers *peers, const char *member);
 
 /* A stream that another member has opened for this service. */
-int peers_accept(struct peers *peers, struct link_stream *stream, const char *member,
-	const json *subject, struct err *err) MUST_CHECK;
+[[nodiscard]] int peers_accept(struct peers *peers, struct link_stream *stream, const char *member,
+	const json *subject, struct err *err);
 
 /* The calls below end with `done`, once, from the loop; the call is gone by then. peers_cancel() ends one without. A
  * member that does not answer is -ETIMEDOUT or the error of the connection; why it refuses is -EREMOTEIO. */

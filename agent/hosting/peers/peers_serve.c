@@ -321,7 +321,7 @@ static void peers_on_reached(int fd, const char *why, void *arg)
 		return;
 	}
 	snprintf(number, sizeof(number), "%d", -fd);
-	(void)!link_stream_send(served->stream, number, strlen(number));
+	(void)link_stream_send(served->stream, number, strlen(number));
 	peers_served_end(served, why);
 }
 

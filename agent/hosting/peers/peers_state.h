@@ -19,7 +19,7 @@
 
 /* The caller frees the text. */
 char *peers_state_encode(const struct peers_state *state);
-int peers_state_decode(
-	struct peers_state *ret, const char *text, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int peers_state_decode(
+	struct peers_state *ret, const char *text, size_t len, struct err *err);
 
 #endif

@@ -63,8 +63,8 @@ void snapshot_list_limit(int folder, const char *made, uint64_t bytes, usec_t no
 
 /* Reads the whole file, and compares the SHA-256 at its end. The error is a sentence about "it". progress may be NULL; it
  * returns false to cancel. Blocks on the disk. */
-int snapshot_verify(
-	int fd, bool (*progress)(size_t bytes, void *arg), void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int snapshot_verify(
+	int fd, bool (*progress)(size_t bytes, void *arg), void *arg, struct err *err);
 
 /* files: [{"name":FILE,"size":BYTES,"nodes":N,"collective":ID},…], the newest SNAPSHOT_LIST_MAX; valid during the call,
  * and NULL if rc < 0. "nodes" and "collective" are missing if the file is damaged, or there was no time to read it.

@@ -45,7 +45,7 @@ void source_owner_free(struct source_owner *owner);
 
 /* The same check, which changes nothing. -EXDEV: the file is of another collective. -ENOKEY: it needs another collective key.
  * -EPERM: this server is not a member in it. Reads the whole file, so call it on a worker. */
-int source_check_now(const struct source_owner *owner, const char *folder, const char *file,
-	struct source_facts *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int source_check_now(const struct source_owner *owner, const char *folder,
+	const char *file, struct source_facts *ret, struct err *err);
 
 #endif

@@ -51,6 +51,6 @@ struct worker_job *sources_read(const struct sources_config *config,
 
 /* Opens a file in etcd_dir for reading, and returns the descriptor. It follows no link: the folder belongs to the user of
  * etcd, who must not get at the files of others. Blocks on the disk. */
-int source_open(const char *etcd_dir, const char *file, struct err *err) MUST_CHECK;
+[[nodiscard]] int source_open(const char *etcd_dir, const char *file, struct err *err);
 
 #endif

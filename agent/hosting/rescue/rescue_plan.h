@@ -35,8 +35,8 @@ struct rescue_plan {
 
 /* Without a plan ret->file is "", and if it was made for another collective, or another etcd has taken the place of the one
  * that was to be replaced. */
-int rescue_plan_load(struct rescue_plan *ret, const char *config_dir, const struct bundle *bundle,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int rescue_plan_load(struct rescue_plan *ret, const char *config_dir,
+	const struct bundle *bundle, struct err *err);
 /* Adds it to the files to be written. plan NULL: removes it. */
 void rescue_plan_write(
 	struct writes *writes, const struct rescue_plan *plan, const char *config_dir);
@@ -57,7 +57,7 @@ bool rescue_plan_is_written(
 bool rescue_plan_is_committed(const struct rescue_plan *plan, const char *config_dir);
 
 /* The bundle with the new etcd, which is reached at url. */
-int rescue_plan_bundle(struct bundle **ret, const struct rescue_plan *plan,
-	const struct bundle *present, const char *url, struct err *err) MUST_CHECK;
+[[nodiscard]] int rescue_plan_bundle(struct bundle **ret, const struct rescue_plan *plan,
+	const struct bundle *present, const char *url, struct err *err);
 
 #endif

@@ -40,8 +40,8 @@ int64_t survey_known(const struct survey *s);
 /* A member that has not read its disk in time, and may have newer data than that; NULL: none. */
 const struct survey_member *survey_unverified(const struct survey *s);
 /* -EPERM: the collective can recover without a rescue. */
-int survey_check(const struct survey *s, struct err *err) MUST_CHECK;
+[[nodiscard]] int survey_check(const struct survey *s, struct err *err);
 /* -EINVAL: the array `named` does not consist of exactly the names of the lost members. */
-int survey_check_lost(const struct survey *s, const json *named, struct err *err) MUST_CHECK;
+[[nodiscard]] int survey_check_lost(const struct survey *s, const json *named, struct err *err);
 
 #endif

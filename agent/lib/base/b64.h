@@ -16,12 +16,12 @@
 /* Returns a new NUL-terminated text. */
 char *b64_encode(const void *data, size_t len);
 /* Appends the decoded bytes to b; -EMSGSIZE above its limit. */
-int b64_decode(const char *text, size_t len, struct buf *b) MUST_CHECK;
+[[nodiscard]] int b64_decode(const char *text, size_t len, struct buf *b);
 
 char *hex_encode(const void *data, size_t len);
 /* The same into dst, which needs room for 2 * len + 1 bytes. Returns dst. */
 char *hex_write(char *dst, const void *data, size_t len);
 /* Exactly len bytes from 2 * len digits. */
-int hex_decode(const char *text, void *ret, size_t len) MUST_CHECK;
+[[nodiscard]] int hex_decode(const char *text, void *ret, size_t len);
 
 #endif

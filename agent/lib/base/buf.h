@@ -34,9 +34,9 @@ void buf_reset(struct buf *b);
 /* Drops all but the first len bytes. */
 void buf_cut(struct buf *b, size_t len);
 
-int buf_add(struct buf *b, const void *data, size_t len) MUST_CHECK;
-int buf_str(struct buf *b, const char *s) MUST_CHECK;
-int buf_printf(struct buf *b, const char *fmt, ...) PRINTF_LIKE(2, 3) MUST_CHECK;
+[[nodiscard]] int buf_add(struct buf *b, const void *data, size_t len);
+[[nodiscard]] int buf_str(struct buf *b, const char *s);
+[[nodiscard]] int buf_printf(struct buf *b, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Makes room for len more bytes and returns where they go; NULL: above the limit. The caller writes
  * the bytes and adds their number to b->len. */
 void *buf_reserve(struct buf *b, size_t len);

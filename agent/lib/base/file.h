@@ -29,35 +29,35 @@ void closep(int *fd);
 
 /* Appends the whole file to b. -EMSGSIZE: above b's limit; else the errno of open() or read(). The
  * text names the path. */
-int file_read(const char *path, struct buf *b, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_read(const char *path, struct buf *b, struct err *err);
 /* The same for a file that is open; path is for the text. */
-int file_read_fd(int fd, const char *path, struct buf *b, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_read_fd(int fd, const char *path, struct buf *b, struct err *err);
 /* Writes all bytes, also if a signal interrupts it. Returns 0 or the errno of write(). */
 int file_write_all(int fd, const char *data, size_t len);
-int file_replace(
-	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_replace(
+	const char *path, const void *data, size_t len, mode_t mode, struct err *err);
 /* The same, but the file gets the owner of its folder, so that a service that runs as that user can read it. */
-int file_replace_for_folder(
-	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_replace_for_folder(
+	const char *path, const void *data, size_t len, mode_t mode, struct err *err);
 /* Renames a file or a folder beside itself, and syncs the folder that it is in. A missing one is fine. */
-int file_rename(const char *from, const char *to, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_rename(const char *from, const char *to, struct err *err);
 /* Makes the changes of the entries of a folder durable. */
-int file_sync_folder(const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_sync_folder(const char *path, struct err *err);
 /* Removes the file and syncs the folder. A missing file is fine. */
-int file_remove(const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_remove(const char *path, struct err *err);
 /* Removes the folder with all that is in it. A missing one is fine. */
-int file_remove_folder(const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_remove_folder(const char *path, struct err *err);
 /* The same for an entry of an open folder. It follows no link, even if another user changes the tree meanwhile. */
-int file_remove_at(int folder, const char *name) MUST_CHECK;
-int file_replace_unsynced(
-	const char *path, const void *data, size_t len, mode_t mode, struct err *err) MUST_CHECK;
-int file_remove_unsynced(const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_remove_at(int folder, const char *name);
+[[nodiscard]] int file_replace_unsynced(
+	const char *path, const void *data, size_t len, mode_t mode, struct err *err);
+[[nodiscard]] int file_remove_unsynced(const char *path, struct err *err);
 /* Creates the folder and its missing parents with exactly that mode, whatever the umask. Existing
  * ones are left unchanged. */
-int file_make_folder(const char *path, mode_t mode, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_make_folder(const char *path, mode_t mode, struct err *err);
 /* -EACCES: other users than the owner may read or write the file, and the text names the remedy;
  * -ENOENT: there is no file. */
-int file_check_secret(const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int file_check_secret(const char *path, struct err *err);
 /* As scandir(), for names that have a time of num_format_stamp() after `prefix`: the oldest come first. Names that are dated in
  * the future count as the oldest. Whether their clock was wrong or this one is, they were made before what is made now. */
 int file_scan_dated(const char *folder, const char *prefix, int (*select)(const struct dirent *),

@@ -35,12 +35,10 @@
 	}
 
 #define PRINTF_LIKE(fmt, args) __attribute__((format(printf, fmt, args)))
-#define NORETURN	       __attribute__((noreturn))
 /* For data that a loop reads some iterations later: loading it from scattered memory takes longer
  * than the work. */
 #define PREFETCH(p) __builtin_prefetch(p)
 #define AHEAD	    16
 #define UNUSED	    __attribute__((unused))
-#define MUST_CHECK  __attribute__((warn_unused_result))
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static NORETURN void out_of_memory(void)
+[[noreturn]] static void out_of_memory(void)
 {
 	static const char text[] = "out of memory\n";
 

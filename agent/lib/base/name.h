@@ -23,7 +23,7 @@ int name_check(const char *name, struct err *err);
 
 bool name_object_valid(const char *name);
 /* The same for a node or a group; kind is "node" or "group". */
-int name_object_check(const char *name, const char *kind, struct err *err) MUST_CHECK;
+[[nodiscard]] int name_object_check(const char *name, const char *kind, struct err *err);
 
 /* Finds the known name that is most similar to a mistyped one. Set *best to NAME_FAR, then call the
  * function for each known name. True: this name is more similar than all before it; *best is then

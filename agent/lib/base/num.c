@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -17,14 +18,10 @@ int num_u64(const char *s, uint64_t *ret)
 	if (!*s)
 		return -EINVAL;
 	for (const char *p = s; *p; p++) {
-		uint64_t digit;
-
 		if (*p < '0' || *p > '9')
 			return -EINVAL;
-		digit = (uint64_t)(*p - '0');
-		if (v > (UINT64_MAX - digit) / 10)
+		if (ckd_mul(&v, v, 10) || ckd_add(&v, v, *p - '0'))
 			return -ERANGE;
-		v = v * 10 + digit;
 	}
 	*ret = v;
 	return 0;

@@ -10,15 +10,15 @@
 #include "base/macros.h"
 #include "base/usec.h"
 
-int num_i64(const char *s, int64_t *ret) MUST_CHECK;
-int num_u64(const char *s, uint64_t *ret) MUST_CHECK;
-int num_i64_range(const char *s, int64_t min, int64_t max, int64_t *ret) MUST_CHECK;
+[[nodiscard]] int num_i64(const char *s, int64_t *ret);
+[[nodiscard]] int num_u64(const char *s, uint64_t *ret);
+[[nodiscard]] int num_i64_range(const char *s, int64_t min, int64_t max, int64_t *ret);
 
 /* 1 to 16 lower-case hexadecimal digits, as ids of etcd are printed. */
-int num_hex(const char *s, uint64_t *ret) MUST_CHECK;
+[[nodiscard]] int num_hex(const char *s, uint64_t *ret);
 
 /* A duration as people write it: "90" (seconds), "500ms", "30s", "15m", "24h", "7d", "1h30m". */
-int num_duration(const char *s, usec_t *ret) MUST_CHECK;
+[[nodiscard]] int num_duration(const char *s, usec_t *ret);
 
 /* The reverse, shortened: "2d 3h", "1h 5m", "42s", "3.2s", "15ms". */
 #define NUM_DURATION_MAX 32

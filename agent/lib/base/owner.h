@@ -17,7 +17,7 @@
  * these. Root's group is trusted then, too. NULL: none, and no name service is asked.
  * *ret is the path without links, new; ret may be NULL. -EPERM: the text names the remedy. -ENOLINK: the path leads to
  * something that does not exist, and *st describes the last folder that does. */
-int owner_check(const char *path, const char *trusted, char **ret, struct stat *st,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int owner_check(
+	const char *path, const char *trusted, char **ret, struct stat *st, struct err *err);
 
 #endif

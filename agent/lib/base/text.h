@@ -29,6 +29,14 @@ static inline char text_lower(char c)
 	return c >= 'A' && c <= 'Z' ? (char)(c - 'A' + 'a') : c;
 }
 
+/* In place. Returns s. */
+static inline char *text_lower_all(char *s, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		s[i] = text_lower(s[i]);
+	return s;
+}
+
 bool text_eq(const char *a, const char *b);		    /* NULL equals only NULL */
 bool text_is_among(const char *s, const char *const *list); /* the list ends with NULL */
 bool text_starts(const char *s, const char *prefix);

@@ -20,10 +20,10 @@ bool unit_is_unused(const char *root, const char *name);
 
 /* Reads the value that the unit and its drop-ins give a key, without the drop-in named `skipped`, which may be NULL. *ret is NULL if
  * none has the key; the caller frees it. -ENOENT: there is no such unit. */
-int unit_read_setting(const char *root, const char *name, const char *key, const char *skipped,
-	char **ret) MUST_CHECK;
+[[nodiscard]] int unit_read_setting(
+	const char *root, const char *name, const char *key, const char *skipped, char **ret);
 /* The same for WatchdogSec=. *ret is 0 if the unit has no watchdog, or a value that is no time span. */
-int unit_read_watchdog(
-	const char *root, const char *name, const char *skipped, usec_t *ret) MUST_CHECK;
+[[nodiscard]] int unit_read_watchdog(
+	const char *root, const char *name, const char *skipped, usec_t *ret);
 
 #endif

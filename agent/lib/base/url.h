@@ -20,6 +20,6 @@ struct url {
 /* Returns what follows "http://" or "https://"; NULL: the text begins with neither. */
 const char *url_after_scheme(const char *text);
 /* -EINVAL: it is no such URL, or has a user in it. *ret is all 0 then. */
-int url_parse(struct url *ret, const char *text) MUST_CHECK;
+[[nodiscard]] int url_parse(struct url *ret, const char *text);
 
 #endif

@@ -36,7 +36,7 @@ void writes_rename(struct writes *writes, const char *from, const char *to);
 void writes_remove(struct writes *writes, const char *path);
 
 /* Blocks on the disk: call it on a worker thread, or before the loop runs. */
-int writes_carry_out(const struct writes *writes, struct err *err) MUST_CHECK;
+[[nodiscard]] int writes_carry_out(const struct writes *writes, struct err *err);
 
 DEFINE_CLEANUP(struct writes *, writes_free)
 

@@ -137,8 +137,8 @@ extern const char conf_default_path[];
  * files that it names exist and can't be read by others. must_exist false: if there is no file, all options have
  * their defaults. After an error, *ret is unchanged and problems->n is at least 1; the result is -EINVAL, or the
  * error of reading the file. *problems needs no initialization and owns nothing. */
-int conf_load(struct conf **ret, const char *path, bool must_exist,
-	struct conf_problems *problems) MUST_CHECK;
+[[nodiscard]] int conf_load(
+	struct conf **ret, const char *path, bool must_exist, struct conf_problems *problems);
 
 /* The ids that status.silence may name are in a table above this wing. Call it once, before any file is read. */
 void conf_set_silence_check(int (*check)(const char *value, struct err *why));
@@ -154,15 +154,15 @@ struct conf *conf_read_text(struct buf *text, const char *file, struct conf_prob
 
 /* For `collectived -t`: like conf_load(), but also checks that groups exist, and the owners of all paths. It may have to
  * wait for a name service or a file server. */
-int conf_check(const char *path, bool must_exist, struct conf_problems *problems) MUST_CHECK;
+[[nodiscard]] int conf_check(const char *path, bool must_exist, struct conf_problems *problems);
 
 /* The test of ownership for a value of an option, as conf_load() does it for all but those that are tested at use. It
  * passes a default, what does not exist yet, and anything if this process is not root's. */
-int conf_check_owner(enum conf_id id, const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int conf_check_owner(enum conf_id id, const char *path, struct err *err);
 
 /* Looks up the number of a group. -ENOENT: there is no such group. Other errors: the name service has failed. It
  * may have to wait for the name service. */
-int conf_find_group(const char *name, gid_t *ret) MUST_CHECK;
+[[nodiscard]] int conf_find_group(const char *name, gid_t *ret);
 
 /* All defaults. */
 struct conf *conf_new(void);

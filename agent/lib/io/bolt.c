@@ -8,6 +8,7 @@
 #include "io/bolt.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -152,6 +153,7 @@ static int walk_tree(struct bolt_walk *walk, uint64_t id, unsigned depth)
 	uint64_t size = file->meta.page_size, pages;
 	CLEANUP(freep) unsigned char *page = NULL;
 	struct page_header header;
+	size_t bytes;
 	int rc;
 
 	if (id < 2 || id >= file->meta.pages || depth > DEPTH_MAX)
@@ -160,13 +162,13 @@ static int walk_tree(struct bolt_walk *walk, uint64_t id, unsigned depth)
 	if (rc < 0)
 		return rc;
 	pages = (uint64_t)header.overflow + 1;
-	if (header.id != id || pages > file->budget || pages * size > NODE_MAX)
+	if (header.id != id || pages > file->budget || ckd_mul(&bytes, pages, size) ||
+		bytes > NODE_MAX)
 		return bolt_damaged(file, "a page has an invalid header");
 	file->budget -= pages;
-	page = xmalloc((size_t)(pages * size));
-	rc = bolt_read(file, page, (size_t)(pages * size), id * size);
-	return rc < 0 ? rc
-		      : walk_page(walk, (struct bolt_bytes){page, (size_t)(pages * size)}, depth);
+	page = xmalloc(bytes);
+	rc = bolt_read(file, page, bytes, id * size);
+	return rc < 0 ? rc : walk_page(walk, (struct bolt_bytes){page, bytes}, depth);
 }
 
 struct search {

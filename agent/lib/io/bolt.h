@@ -40,9 +40,9 @@ struct bolt_walk {
 };
 
 /* Finds the last transaction. */
-int bolt_open(struct bolt *file) MUST_CHECK;
+[[nodiscard]] int bolt_open(struct bolt *file);
 /* Calls inner->entry for each entry of the bucket. A missing bucket has none. */
-int bolt_walk_bucket(struct bolt_walk *inner, const char *name) MUST_CHECK;
+[[nodiscard]] int bolt_walk_bucket(struct bolt_walk *inner, const char *name);
 /* Sets the error, and returns -EBADMSG. */
 int bolt_damaged(const struct bolt *file, const char *what);
 /* Takes a number off the front of a protobuf message, in which etcd stores values. False: it is cut off or too long. */

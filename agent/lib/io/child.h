@@ -49,8 +49,8 @@ struct child_options {
 
 /* The loop waits until the kernel has opened argv[0], which must therefore not be on a file system
  * that can hang: use a helper for a program of the user. Fails only for want of descriptors. */
-int child_new(struct child **ret, struct loop *loop, const struct child_options *options,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int child_new(struct child **ret, struct loop *loop,
+	const struct child_options *options, struct err *err);
 /* Makes the deadline pass now. Call it only before `done`. */
 void child_expire(struct child *child);
 /* Kills the process group of a program that has not ended. NULL is fine. */

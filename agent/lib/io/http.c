@@ -164,7 +164,7 @@ static int set_tls(CURL *easy, const struct http_tls *tls, struct err *err)
 /* Sets all options except the timeouts, the addresses and the destination of the answer. Copies
  * the options; *ret_headers must outlive the transfer and belongs to the caller, also after a
  * failure. */
-static int MUST_CHECK http_setup(CURL *easy, const struct http_options *options,
+[[nodiscard]] static int http_setup(CURL *easy, const struct http_options *options,
 	struct curl_slist **ret_headers, struct err *err)
 {
 	if (set_headers(ret_headers, options->headers) < 0)
@@ -199,7 +199,7 @@ static long in_ms(usec_t time)
 }
 
 /* Sets the timeouts. 0: none, so pass at least 1 when the time is already over. */
-static int MUST_CHECK http_setup_times(
+[[nodiscard]] static int http_setup_times(
 	CURL *easy, usec_t timeout, usec_t connect_timeout, struct err *err)
 {
 	SET(CURLOPT_TIMEOUT_MS, in_ms(timeout));

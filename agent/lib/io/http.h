@@ -80,11 +80,11 @@ struct http_options {
 	void *arg;
 };
 
-int http_new(struct http **ret, struct loop *loop, struct err *err) MUST_CHECK;
+[[nodiscard]] int http_new(struct http **ret, struct loop *loop, struct err *err);
 /* Completes the requests under way with -ECANCELED first. */
 void http_free(struct http *http);
-int http_send(struct http_request **ret, struct http *http, const struct http_options *options,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int http_send(struct http_request **ret, struct http *http,
+	const struct http_options *options, struct err *err);
 /* May be called inside the request's own callbacks, but not after on_done has returned: the request
  * is freed then. NULL is fine. */
 void http_cancel(struct http_request *request);

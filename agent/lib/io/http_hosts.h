@@ -40,8 +40,8 @@ void http_hosts_expire(struct http_hosts *hosts);
 struct http_host *http_host_get(struct http_hosts *hosts, const char *name, int port);
 /* Looks the host up. All waiters are called on the first success, or when the last look-up under
  * way has failed. */
-int http_host_look_up(
-	struct http_host *host, struct http_host_waiter *waiter, struct err *err) MUST_CHECK;
+[[nodiscard]] int http_host_look_up(
+	struct http_host *host, struct http_host_waiter *waiter, struct err *err);
 bool http_host_known(const struct http_host *host);
 /* True if a request should look the host up first: it has no address, http_hosts_expire() was
  * called, or fresh is set and the last look-up failed or is more than a second old. */

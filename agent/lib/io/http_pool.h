@@ -29,15 +29,15 @@ struct http_pool {
 
 /* Returns the pool of that name that still accepts requests, or creates one. Names are constants
  * of the program, so their number needs no limit. */
-int http_pool_get(struct http_pool **ret, struct list *pools, struct loop *loop, const char *name,
-	struct loop_defer *collect, struct err *err) MUST_CHECK;
+[[nodiscard]] int http_pool_get(struct http_pool **ret, struct list *pools, struct loop *loop,
+	const char *name, struct loop_defer *collect, struct err *err);
 /* Makes new requests use new pools and connections. Requests under way keep their connection. */
 void http_pools_retire(struct list *pools);
 /* Closes the connections. The pool must have no requests; a retired pool is to be freed when its
  * last request is removed. */
 void http_pool_free(struct http_pool *pool);
 /* Starts the transfer; sets the handle's socket options. */
-int http_pool_add(struct http_pool *pool, CURL *easy, struct err *err) MUST_CHECK;
+[[nodiscard]] int http_pool_add(struct http_pool *pool, CURL *easy, struct err *err);
 void http_pool_remove(struct http_pool *pool, CURL *easy);
 /* The next finished handle, which is still to be removed; NULL: none. */
 CURL *http_pool_next_done(struct http_pool *pool, CURLcode *ret_code);

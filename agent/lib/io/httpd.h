@@ -36,8 +36,8 @@ struct httpd_answer {
 typedef int httpd_answer_fn(const char *path, struct httpd_answer *answer, void *arg);
 
 /* where: "192.0.2.1:80" or "[2001:db8::1]:80". After an error the text says why, but not where. */
-int httpd_new(struct httpd **ret, struct loop *loop, const char *where, httpd_answer_fn *fn,
-	void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int httpd_new(struct httpd **ret, struct loop *loop, const char *where,
+	httpd_answer_fn *fn, void *arg, struct err *err);
 /* Closes all connections. Not from fn. NULL is fine. */
 void httpd_free(struct httpd *httpd);
 

@@ -25,8 +25,8 @@ struct lookup;
 typedef void lookup_fn(const struct addrinfo *found, const char *why, void *arg);
 
 /* host may also be an address. Fails only when the thread or its descriptor cannot be created. */
-int lookup_new(struct lookup **ret, struct loop *loop, const char *host, int port, lookup_fn *done,
-	void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int lookup_new(struct lookup **ret, struct loop *loop, const char *host, int port,
+	lookup_fn *done, void *arg, struct err *err);
 /* Has to be called in any case, and may be called in done. If called earlier, done is not called any
  * more. NULL is fine. */
 void lookup_free(struct lookup *lookup);

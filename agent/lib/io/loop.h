@@ -25,11 +25,11 @@ struct loop_timer;
 struct loop_defer;
 struct loop_signal;
 
-int loop_new(struct loop **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int loop_new(struct loop **ret, struct err *err);
 /* Call it after everything created on the loop has been freed. */
 void loop_free(struct loop *loop);
 /* Runs until loop_stop(). 0; negative errno: the loop itself failed. */
-int loop_run(struct loop *loop, struct err *err) MUST_CHECK;
+[[nodiscard]] int loop_run(struct loop *loop, struct err *err);
 /* Makes loop_run() return after the callbacks of this round; called before loop_run(), at once. */
 void loop_stop(struct loop *loop);
 /* CLOCK_BOOTTIME, read now. */

@@ -49,9 +49,9 @@ struct stream_limits {
 
 /* Takes over the descriptor, which becomes close-on-exec and non-blocking, and the TLS session
  * (NULL: plain). Both are released with the stream, or here if this fails. */
-int stream_new(struct stream **ret, struct loop *loop, int fd, struct tls *tls,
+[[nodiscard]] int stream_new(struct stream **ret, struct loop *loop, int fd, struct tls *tls,
 	const struct stream_limits *limits, const struct stream_ops *ops, void *arg,
-	struct err *err) MUST_CHECK;
+	struct err *err);
 void stream_free(struct stream *s);
 /* Hands the stream over to another user, who gets all later calls; `ready` only if it has not come yet. Queued and unread
  * bytes stay, and have to fit the new limits. */
@@ -59,9 +59,9 @@ void stream_set_user(struct stream *s, const struct stream_limits *limits,
 	const struct stream_ops *ops, void *arg);
 /* Queues a copy. -ENOBUFS: the limit would be exceeded, and nothing was queued; -EPIPE: the stream
  * has ended. */
-int stream_send(struct stream *s, const void *data, size_t len) MUST_CHECK;
+[[nodiscard]] int stream_send(struct stream *s, const void *data, size_t len);
 /* As stream_send(), for a unix socket: the bytes go in a message of their own, with a copy of fd. */
-int stream_send_descriptor(struct stream *s, const void *data, size_t len, int fd) MUST_CHECK;
+[[nodiscard]] int stream_send_descriptor(struct stream *s, const void *data, size_t len, int fd);
 /* The oldest descriptor that was received; close it with descriptor_close(). -1: there is none. */
 int stream_take_descriptor(struct stream *s);
 /* True: a further descriptor would be lost. Take one, or pause the stream. */

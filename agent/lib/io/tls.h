@@ -31,29 +31,30 @@ typedef size_t tls_find_psk_fn(const unsigned char *identity, size_t identity_le
 	unsigned char key[TLS_PSK_MAX], void *arg);
 
 /* Certificate and key are in PEM. No tickets, no 0-RTT, no renegotiation. */
-int tls_server_new(struct tls_server **ret, const char *certificate_pem, const char *key_pem,
-	tls_find_psk_fn *find, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_server_new(struct tls_server **ret, const char *certificate_pem,
+	const char *key_pem, tls_find_psk_fn *find, void *arg, struct err *err);
 void tls_server_free(struct tls_server *server);
 /* Takes clients that offer this protocol and show a certificate, besides those with a pre-shared key. protocol is not
  * copied. */
 void tls_server_set_protocol(struct tls_server *server, const char *protocol);
 
-int tls_new_server(struct tls **ret, struct tls_server *server, struct err *err) MUST_CHECK;
-int tls_new_client(struct tls **ret, const unsigned char *identity, size_t identity_len,
-	const unsigned char *key, size_t key_len, struct err *err) MUST_CHECK;
-int tls_new_member(struct tls **ret, const char *protocol, const char *certificate_pem,
-	const char *key_pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_new_server(struct tls **ret, struct tls_server *server, struct err *err);
+[[nodiscard]] int tls_new_client(struct tls **ret, const unsigned char *identity,
+	size_t identity_len, const unsigned char *key, size_t key_len, struct err *err);
+[[nodiscard]] int tls_new_member(struct tls **ret, const char *protocol,
+	const char *certificate_pem, const char *key_pem, struct err *err);
 /* For confluent's collective protocol, which also needs TLS 1.2. Both sides show a certificate, and any is accepted: see
  * tls_peer_certificate(). pem has the certificate and its key. */
-int tls_new_confluent(struct tls **ret, bool server, const char *pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_new_confluent(
+	struct tls **ret, bool server, const char *pem, struct err *err);
 /* For confluent's remote commands. Only the server shows a certificate, from these files; NULL: this is the client. */
-int tls_new_remote(
-	struct tls **ret, const char *certificate, const char *key, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_new_remote(
+	struct tls **ret, const char *certificate, const char *key, struct err *err);
 void tls_free(struct tls *tls);
 
 /* Before a server's handshake: keeps those ciphers for TLS 1.2 that are in this list of OpenSSL's, and prefers its order.
  * Of TLS 1.3 it keeps the suites that encrypt like one in the list. -EINVAL: the list is invalid, or leaves nothing. */
-int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_restrict_ciphers(struct tls *tls, const char *list, struct err *err);
 /* True if the system's policy forbids TLS 1.2. It costs as much as a new session. */
 bool tls_policy_needs_tls13(void);
 
@@ -66,6 +67,6 @@ const unsigned char *tls_psk_identity(const struct tls *tls, size_t *ret_len);
 /* After the handshake: the protocol that both sides know, or NULL. */
 const char *tls_protocol(const struct tls *tls);
 /* The other side's certificate in PEM; free() *ret. -ENOENT: it has shown none. */
-int tls_peer_certificate(const struct tls *tls, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_peer_certificate(const struct tls *tls, char **ret, struct err *err);
 
 #endif

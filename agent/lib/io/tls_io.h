@@ -17,14 +17,15 @@
 struct tls;
 
 /* The caller keeps the descriptor. */
-int tls_attach(struct tls *tls, int fd, struct err *err) MUST_CHECK;
-int tls_handshake(struct tls *tls, int *ret_want, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_attach(struct tls *tls, int fd, struct err *err);
+[[nodiscard]] int tls_handshake(struct tls *tls, int *ret_want, struct err *err);
 /* 0: the peer sent close_notify. */
-ssize_t tls_read(struct tls *tls, void *dst, size_t len, int *ret_want, struct err *err) MUST_CHECK;
+[[nodiscard]] ssize_t tls_read(
+	struct tls *tls, void *dst, size_t len, int *ret_want, struct err *err);
 /* After -EAGAIN the next call must begin with the same bytes; more may follow them. */
-ssize_t tls_write(
-	struct tls *tls, const void *data, size_t len, int *ret_want, struct err *err) MUST_CHECK;
+[[nodiscard]] ssize_t tls_write(
+	struct tls *tls, const void *data, size_t len, int *ret_want, struct err *err);
 /* Sends close_notify; does not wait for the peer's. */
-int tls_close_notify(struct tls *tls, int *ret_want, struct err *err) MUST_CHECK;
+[[nodiscard]] int tls_close_notify(struct tls *tls, int *ret_want, struct err *err);
 
 #endif

@@ -29,7 +29,7 @@ typedef int worker_run_fn(void *data, struct err *err);
 /* Called on the loop, once, never inside worker_submit(). */
 typedef void worker_done_fn(int rc, const char *why, void *arg);
 
-int worker_new(struct worker **ret, struct loop *loop, struct err *err) MUST_CHECK;
+[[nodiscard]] int worker_new(struct worker **ret, struct loop *loop, struct err *err);
 /* Runs all jobs to their end, which takes as long as the disk does, and frees their data. `done` is
  * not called any more. */
 void worker_free(struct worker *worker);

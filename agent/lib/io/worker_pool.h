@@ -13,7 +13,7 @@ struct worker_pool *worker_pool_new(struct loop *loop);
 /* Abandons all workers. */
 void worker_pool_free(struct worker_pool *pool);
 /* Submit the job at once, because the next call ends the workers that are idle. -EBUSY: too many keys have jobs. */
-int worker_pool_get(
-	struct worker_pool *pool, const char *key, struct worker **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int worker_pool_get(
+	struct worker_pool *pool, const char *key, struct worker **ret, struct err *err);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* Opens "stderr" or the path of a file to append to (mode 0640). Returns a descriptor for
  * logsink_use() or logsink_discard(), or a negative errno. Blocks on the disk. */
-int logsink_open(const char *target, struct err *err) MUST_CHECK;
+[[nodiscard]] int logsink_open(const char *target, struct err *err);
 /* Takes over the descriptor for all further lines and closes the earlier target. */
 void logsink_use(int fd);
 /* Closes a descriptor that is not to be used. A negative one is fine. */

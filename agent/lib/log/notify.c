@@ -33,7 +33,7 @@ void notify_send(const char *fmt, ...)
 	if (fd < 0)
 		return;
 	/* does not wait for a manager that does not read */
-	(void)!sendto(fd, text, strlen(text), MSG_NOSIGNAL, (struct sockaddr *)&address, len);
+	(void)sendto(fd, text, strlen(text), MSG_NOSIGNAL, (struct sockaddr *)&address, len);
 	close(fd);
 }
 

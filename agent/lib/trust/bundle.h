@@ -91,7 +91,7 @@ struct bundle {
 struct bundle *bundle_new(void);
 /* Makes the bundle of a new collective, with a random id, key and CA. The caller sets the etcd
  * part. */
-int bundle_found(struct bundle **ret, usec_t now, struct err *err) MUST_CHECK;
+[[nodiscard]] int bundle_found(struct bundle **ret, usec_t now, struct err *err);
 /* Wipes and frees; NULL is fine. */
 void bundle_free(struct bundle *b);
 void bundle_add_endpoint(struct bundle *b, const char *url);
@@ -100,24 +100,24 @@ void bundle_add_endpoint(struct bundle *b, const char *url);
 size_t bundle_key_count(const struct bundle *b);
 const unsigned char *bundle_key_at(const struct bundle *b, size_t i);
 /* Adds a held key, unless the bundle has the key already. -ENOSPC: there are BUNDLE_HELD_MAX. */
-int bundle_hold_key(
-	struct bundle *b, const unsigned char key[KDF_KEY_LEN], struct err *err) MUST_CHECK;
+[[nodiscard]] int bundle_hold_key(
+	struct bundle *b, const unsigned char key[KDF_KEY_LEN], struct err *err);
 /* Makes this key the current one; the previous one becomes a held key. */
-int bundle_set_current_key(
-	struct bundle *b, const unsigned char key[KDF_KEY_LEN], struct err *err) MUST_CHECK;
+[[nodiscard]] int bundle_set_current_key(
+	struct bundle *b, const unsigned char key[KDF_KEY_LEN], struct err *err);
 /* Wipes and removes a held key. False: there is no such held key. */
 bool bundle_drop_key(struct bundle *b, const unsigned char key[KDF_KEY_LEN]);
 
 bool bundle_id_valid(const char *id);
 /* Checks that all required members are set and within their limits. -EINVAL: the error names the
  * field. Does not check the CA; ca_open() does. */
-int bundle_check(const struct bundle *b, struct err *err) MUST_CHECK;
+[[nodiscard]] int bundle_check(const struct bundle *b, struct err *err);
 
 /* Calls bundle_check() and returns the text; secret_free() it. */
-int bundle_encode(const struct bundle *b, char **ret_text, struct err *err) MUST_CHECK;
+[[nodiscard]] int bundle_encode(const struct bundle *b, char **ret_text, struct err *err);
 /* -EINVAL: the text is not a complete bundle, or the CA's certificate is not for its key.
  * -EPROTONOSUPPORT: a newer format. -EMSGSIZE: longer than BUNDLE_TEXT_MAX. */
-int bundle_parse(struct bundle **ret, const char *text, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int bundle_parse(struct bundle **ret, const char *text, size_t len, struct err *err);
 
 DEFINE_CLEANUP(struct bundle *, bundle_free)
 

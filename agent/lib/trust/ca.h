@@ -28,14 +28,15 @@ struct ca;
 #define CA_ADDRESSES_MAX 32
 
 /* Makes a new CA. collective_id must satisfy bundle_id_valid(); now is wall time. */
-int ca_make(struct ca **ret, const char *collective_id, usec_t now, struct err *err) MUST_CHECK;
+[[nodiscard]] int ca_make(struct ca **ret, const char *collective_id, usec_t now, struct err *err);
 /* Opens the CA of a bundle. -EINVAL: the key or the certificate is invalid, or is not that of a CA.
  * -EKEYREJECTED: the certificate is for another key. */
-int ca_open(struct ca **ret, const char *key_pem, const char *cert_pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int ca_open(
+	struct ca **ret, const char *key_pem, const char *cert_pem, struct err *err);
 void ca_free(struct ca *ca);
 
 /* *ret is secret; secret_free() it. */
-int ca_key_pem(const struct ca *ca, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int ca_key_pem(const struct ca *ca, char **ret, struct err *err);
 /* The text belongs to the CA. */
 const char *ca_cert_pem(const struct ca *ca);
 
@@ -45,13 +46,11 @@ const char *ca_cert_pem(const struct ca *ca);
  * -EINVAL: the request, the name or an address is invalid. -EKEYEXPIRED: the CA has expired at
  * `now`. free() *ret_pem.
  */
-int ca_issue(const struct ca *ca, const char *csr_pem, const char *name,
-	const char *const *addresses, size_t count, usec_t now, char **ret_pem,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int ca_issue(const struct ca *ca, const char *csr_pem, const char *name,
+	const char *const *addresses, size_t count, usec_t now, char **ret_pem, struct err *err);
 /* The same for this server's own key: for the founder's first certificate and for every renewal. */
-int ca_renew(const struct ca *ca, const struct privkey *key, const char *name,
-	const char *const *addresses, size_t count, usec_t now, char **ret_pem,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int ca_renew(const struct ca *ca, const struct privkey *key, const char *name,
+	const char *const *addresses, size_t count, usec_t now, char **ret_pem, struct err *err);
 
 DEFINE_CLEANUP(struct ca *, ca_free)
 

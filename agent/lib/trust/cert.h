@@ -28,19 +28,19 @@ struct cert {
 };
 
 /* -EINVAL when the text holds no certificate that can be read. */
-int cert_parse(struct cert **ret, const char *pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int cert_parse(struct cert **ret, const char *pem, struct err *err);
 void cert_free(struct cert *cert);
 
 /* Appends the certificate in DER. */
-int cert_der(const char *pem, struct buf *b, struct err *err) MUST_CHECK;
+[[nodiscard]] int cert_der(const char *pem, struct buf *b, struct err *err);
 /* As confluent writes it: "sha512$" and the hash of the DER form in hexadecimal. free() *ret. */
-int cert_fingerprint(const char *pem, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int cert_fingerprint(const char *pem, char **ret, struct err *err);
 
 /* 0 when the certificate is for this key, -EKEYREJECTED when it is for another. */
-int cert_check_key(const char *pem, const struct privkey *key, struct err *err) MUST_CHECK;
+[[nodiscard]] int cert_check_key(const char *pem, const struct privkey *key, struct err *err);
 /* 0 when the chain from the certificate to this CA verifies (signature, constraints; not the
  * validity period); -EKEYREJECTED with the reason when not. */
-int cert_check_issuer(const char *pem, const char *ca_pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int cert_check_issuer(const char *pem, const char *ca_pem, struct err *err);
 /* True after two thirds of the certificate's life. Also true before its validity begins: then the
  * clock was ahead when the certificate was made. */
 bool cert_renewal_due(const struct cert *cert, usec_t now);
@@ -50,8 +50,8 @@ usec_t cert_renewal_time(const struct cert *cert);
 /* Makes the certificate of a standalone server. Its subject and alternative name are the server's
  * name; it is for servers and clients, and valid for ten years from five minutes ago. free()
  * *ret_pem. */
-int cert_self_sign(const struct privkey *key, const char *name, usec_t now, char **ret_pem,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int cert_self_sign(
+	const struct privkey *key, const char *name, usec_t now, char **ret_pem, struct err *err);
 
 DEFINE_CLEANUP(struct cert *, cert_free)
 

@@ -26,19 +26,19 @@ struct confluent_keys;
 /* integrity_key and password may be NULL. Stretches the password, which takes a tenth of a second:
  * call it on a worker thread. -EACCES: the password is wrong or missing. -EINVAL: a text is in none
  * of the forms above. */
-int confluent_keys_unlock(const char *crypt_key, const char *integrity_key, const char *password,
-	struct confluent_keys **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int confluent_keys_unlock(const char *crypt_key, const char *integrity_key,
+	const char *password, struct confluent_keys **ret, struct err *err);
 /* Wipes and frees; NULL is fine. */
 void confluent_keys_free(struct confluent_keys *keys);
 
 /* Decrypts a secret; *ret is NUL-terminated, and the caller wipes and frees it. -EINVAL: the text
  * is in neither form. -EBADMSG: it does not decrypt with these keys. -ENOKEY: the integrity key is
  * needed and missing. */
-int confluent_keys_open(const struct confluent_keys *keys, const char *text, char **ret,
-	size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int confluent_keys_open(const struct confluent_keys *keys, const char *text,
+	char **ret, size_t *ret_len, struct err *err);
 /* Encrypts a secret; *ret is new. -EINVAL: the key has not 32 bytes. */
-int confluent_keys_seal(const struct confluent_keys *keys, const char *clear, size_t len,
-	char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int confluent_keys_seal(const struct confluent_keys *keys, const char *clear,
+	size_t len, char **ret, struct err *err);
 
 DEFINE_CLEANUP(struct confluent_keys *, confluent_keys_free)
 

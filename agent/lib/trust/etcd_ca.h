@@ -27,24 +27,24 @@ struct etcd_ca;
 
 #define ETCD_CA_NAMES_MAX 64
 
-int etcd_ca_new(struct etcd_ca **ret, const unsigned char collective_key[KDF_KEY_LEN],
-	const char *collective_id, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_ca_new(struct etcd_ca **ret, const unsigned char collective_key[KDF_KEY_LEN],
+	const char *collective_id, struct err *err);
 void etcd_ca_free(struct etcd_ca *ca);
 
 /* The certificates of the authorities of all keys in the bundle: what etcd and its clients have to trust. free()
  * *ret. */
-int etcd_ca_trusted(const struct bundle *bundle, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_ca_trusted(const struct bundle *bundle, char **ret, struct err *err);
 
 /* Makes a new key, and a certificate for it, valid for a year. member: privkey_hash() of the member that it is for. The
  * names are DNS names and addresses, at least one. *ret: the certificate and the key as one PEM text; secret_free()
  * it. */
-int etcd_ca_issue(const struct etcd_ca *ca, const char *member, const char *const *names,
-	size_t count, usec_t now, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_ca_issue(const struct etcd_ca *ca, const char *member,
+	const char *const *names, size_t count, usec_t now, char **ret, struct err *err);
 
 /* The revocation list of the members with these key hashes, valid for 20 years; count may be 0. etcd compares only the
  * serial numbers, so one list is enough for all authorities. In DER, which is all that etcd 3.6 reads. free() *ret. */
-int etcd_ca_revoke(const struct etcd_ca *ca, const char *const *members, size_t count, usec_t now,
-	unsigned char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_ca_revoke(const struct etcd_ca *ca, const char *const *members, size_t count,
+	usec_t now, unsigned char **ret, size_t *ret_len, struct err *err);
 
 DEFINE_CLEANUP(struct etcd_ca *, etcd_ca_free)
 

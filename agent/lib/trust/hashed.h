@@ -17,7 +17,8 @@
  * Computes for some milliseconds, and may run on a worker thread. -EINVAL: the value is empty, so
  * that anybody could log in with it. -EMSGSIZE: longer than HASHED_VALUE_MAX. No error quotes the
  * value. */
-int hashed_make(const char *attribute, const char *value, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int hashed_make(
+	const char *attribute, const char *value, char **ret, struct err *err);
 
 /* True when this attribute is hashed for the boot loader. */
 bool hashed_for_grub(const char *attribute);

@@ -32,9 +32,9 @@ struct issue {
 };
 
 /* -EINVAL: a name is invalid, or a time is outside of X.509's range. */
-int issue_certificate(const struct issue *order, X509 **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int issue_certificate(const struct issue *order, X509 **ret, struct err *err);
 
 /* Converts libcrypto's time to wall time. */
-int issue_time_read(const ASN1_TIME *t, usec_t *ret) MUST_CHECK;
+[[nodiscard]] int issue_time_read(const ASN1_TIME *t, usec_t *ret);
 
 #endif

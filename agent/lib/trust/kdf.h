@@ -29,21 +29,22 @@ enum kdf_purpose {
 
 /* Derives the key for one purpose from a secret. The key also depends on the context, which may be
  * NULL with length 0; for the collective's keys it is the collective id. */
-int kdf_derive(enum kdf_purpose purpose, const void *secret, size_t secret_len, const void *context,
-	size_t context_len, unsigned char ret[KDF_KEY_LEN], struct err *err) MUST_CHECK;
+[[nodiscard]] int kdf_derive(enum kdf_purpose purpose, const void *secret, size_t secret_len,
+	const void *context, size_t context_len, unsigned char ret[KDF_KEY_LEN], struct err *err);
 
 /* Derives a key that all members share from the collective key; purpose:
  * KDF_RECORD_KEY, KDF_SEAL_KEY or KDF_ETCD_CA. */
-int kdf_collective_key(enum kdf_purpose purpose, const unsigned char collective_key[KDF_KEY_LEN],
-	const char *collective_id, unsigned char ret[KDF_KEY_LEN], struct err *err) MUST_CHECK;
+[[nodiscard]] int kdf_collective_key(enum kdf_purpose purpose,
+	const unsigned char collective_key[KDF_KEY_LEN], const char *collective_id,
+	unsigned char ret[KDF_KEY_LEN], struct err *err);
 
 /* The functions themselves. HKDF returns at most 255 * 32 bytes. */
-int kdf_hkdf(const void *secret, size_t secret_len, const void *salt, size_t salt_len,
-	const void *info, size_t info_len, void *ret, size_t len, struct err *err) MUST_CHECK;
-int kdf_hmac(const void *key, size_t key_len, const void *data, size_t len,
-	unsigned char ret[KDF_HMAC_LEN], struct err *err) MUST_CHECK;
+[[nodiscard]] int kdf_hkdf(const void *secret, size_t secret_len, const void *salt, size_t salt_len,
+	const void *info, size_t info_len, void *ret, size_t len, struct err *err);
+[[nodiscard]] int kdf_hmac(const void *key, size_t key_len, const void *data, size_t len,
+	unsigned char ret[KDF_HMAC_LEN], struct err *err);
 /* In lower-case hexadecimal. */
-int kdf_sha256_hex(
-	const void *data, size_t len, char ret[KDF_SHA256_LEN + 1], struct err *err) MUST_CHECK;
+[[nodiscard]] int kdf_sha256_hex(
+	const void *data, size_t len, char ret[KDF_SHA256_LEN + 1], struct err *err);
 
 #endif

@@ -34,7 +34,8 @@
 struct keyset;
 
 /* The seal keys of all collective keys in the bundle, held ones included. */
-int keyset_of_bundle(const struct bundle *bundle, struct keyset **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int keyset_of_bundle(
+	const struct bundle *bundle, struct keyset **ret, struct err *err);
 /* Appends the keys of `more` that the set lacks, as far as there is room, if both are of one collective. */
 void keyset_add(struct keyset *set, const struct keyset *more);
 /* id: as seal_key_id() gives it. */
@@ -44,17 +45,17 @@ void keyset_free(struct keyset *set);
 
 /* Returns the text of the keyset, which the caller wipes and frees. password NULL: unencrypted.
  * Call it on a worker thread, because PBKDF2 takes long. */
-int keyset_lock(const struct keyset *set, const char *password, char **ret_text,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int keyset_lock(
+	const struct keyset *set, const char *password, char **ret_text, struct err *err);
 /* Reads the text of a keyset; call it on a worker thread, too. An unneeded password is ignored.
  * -EACCES: the password is wrong or missing, or the keys are those of another collective. -EINVAL:
  * the text is in neither form. */
-int keyset_unlock(const char *collective, const char *text, const char *password,
-	struct keyset **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int keyset_unlock(const char *collective, const char *text, const char *password,
+	struct keyset **ret, struct err *err);
 
 /* As seal_open(), but with these keys. */
-int keyset_open(const struct keyset *set, const char *etcd_key, const char *text, size_t len,
-	char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int keyset_open(const struct keyset *set, const char *etcd_key, const char *text,
+	size_t len, char **ret, size_t *ret_len, struct err *err);
 
 DEFINE_CLEANUP(struct keyset *, keyset_free)
 

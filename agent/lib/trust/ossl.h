@@ -30,23 +30,23 @@ int ossl_error(struct err *err, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
 /* Opens a text of at most max bytes for reading; `what` names it in errors. -EMSGSIZE: it is
  * longer. */
-int ossl_reader(
-	BIO **ret, const char *text, size_t max, const char *what, struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_reader(
+	BIO **ret, const char *text, size_t max, const char *what, struct err *err);
 /* Returns everything that was written to a memory BIO; the caller frees it. */
 char *ossl_written(BIO *out);
 
-int ossl_read_certificate(X509 **ret, const char *pem, struct err *err) MUST_CHECK;
-int ossl_write_certificate(char **ret, X509 *cert, struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_read_certificate(X509 **ret, const char *pem, struct err *err);
+[[nodiscard]] int ossl_write_certificate(char **ret, X509 *cert, struct err *err);
 
 /* Checks that the key is of an accepted kind (trust/privkey.h). */
-int ossl_check_public(EVP_PKEY *key, struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_check_public(EVP_PKEY *key, struct err *err);
 /* The hash that trust/privkey.h defines. */
-int ossl_hash_public(EVP_PKEY *key, char ret[PRIVKEY_HASH_LEN + 1], struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_hash_public(EVP_PKEY *key, char ret[PRIVKEY_HASH_LEN + 1], struct err *err);
 
 /* Writes and reads a public key in the form of privkey_public(). Reading also calls
  * ossl_check_public(). */
-int ossl_write_public(EVP_PKEY *key, char **ret, struct err *err) MUST_CHECK;
-int ossl_read_public(EVP_PKEY **ret, const char *text, struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_write_public(EVP_PKEY *key, char **ret, struct err *err);
+[[nodiscard]] int ossl_read_public(EVP_PKEY **ret, const char *text, struct err *err);
 
 #define OSSL_NONCE_LEN 12
 #define OSSL_TAG_LEN   16
@@ -54,19 +54,19 @@ int ossl_read_public(EVP_PKEY **ret, const char *text, struct err *err) MUST_CHE
 /* AES-256-GCM for len bytes of clear text. The ciphertext is followed by its tag of OSSL_TAG_LEN
  * bytes: ossl_encrypt() writes the tag, ossl_decrypt() verifies it. The associated data may be
  * empty. -EBADMSG: the tag is wrong. */
-int ossl_encrypt(const unsigned char key[KDF_KEY_LEN], const unsigned char nonce[OSSL_NONCE_LEN],
-	const struct buf *associated, const void *clear, size_t len, unsigned char *ret,
-	struct err *err) MUST_CHECK;
-int ossl_decrypt(const unsigned char key[KDF_KEY_LEN], const unsigned char nonce[OSSL_NONCE_LEN],
-	const struct buf *associated, const unsigned char *sealed, size_t len, unsigned char *ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_encrypt(const unsigned char key[KDF_KEY_LEN],
+	const unsigned char nonce[OSSL_NONCE_LEN], const struct buf *associated, const void *clear,
+	size_t len, unsigned char *ret, struct err *err);
+[[nodiscard]] int ossl_decrypt(const unsigned char key[KDF_KEY_LEN],
+	const unsigned char nonce[OSSL_NONCE_LEN], const struct buf *associated,
+	const unsigned char *sealed, size_t len, unsigned char *ret, struct err *err);
 
 /* The result belongs to the key. */
 EVP_PKEY *privkey_pkey(const struct privkey *key);
 /* Reads and checks a request, as csr_check() does. */
-int csr_open(X509_REQ **ret, const char *pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int csr_open(X509_REQ **ret, const char *pem, struct err *err);
 
 /* Adds a subject alternative name. -EINVAL: it is neither a DNS name nor an address. */
-int ossl_add_name(GENERAL_NAMES *names, const char *name, struct err *err) MUST_CHECK;
+[[nodiscard]] int ossl_add_name(GENERAL_NAMES *names, const char *name, struct err *err);
 
 #endif

@@ -24,18 +24,18 @@ struct privkey;
 #define PRIVKEY_HASH_PREFIX "sha256:"
 #define PRIVKEY_HASH_LEN    71 /* with 64 digits behind it */
 
-int privkey_generate(struct privkey **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int privkey_generate(struct privkey **ret, struct err *err);
 /* -EINVAL: the text holds no acceptable key; the error says what is accepted. */
-int privkey_parse(struct privkey **ret, const char *pem, struct err *err) MUST_CHECK;
+[[nodiscard]] int privkey_parse(struct privkey **ret, const char *pem, struct err *err);
 /* Wipes and frees; NULL is fine. */
 void privkey_free(struct privkey *key);
 
 /* PKCS#8 in PEM; secret_free() *ret. */
-int privkey_pem(const struct privkey *key, char **ret, struct err *err) MUST_CHECK;
-int privkey_hash(
-	const struct privkey *key, char ret[PRIVKEY_HASH_LEN + 1], struct err *err) MUST_CHECK;
+[[nodiscard]] int privkey_pem(const struct privkey *key, char **ret, struct err *err);
+[[nodiscard]] int privkey_hash(
+	const struct privkey *key, char ret[PRIVKEY_HASH_LEN + 1], struct err *err);
 /* The public key as base64 of a SubjectPublicKeyInfo in DER; free() *ret. */
-int privkey_public(const struct privkey *key, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int privkey_public(const struct privkey *key, char **ret, struct err *err);
 /* True when text is the public key with this hash, in the form of privkey_public(). It only hashes
  * the text and does not parse the key, so that even many junk entries in the registry cost little
  * time. */

@@ -27,13 +27,13 @@ struct record_field {
 
 /* Returns the code in lower-case hexadecimal. -EINVAL: a name occurs twice. -EMSGSIZE: a limit
  * above is exceeded. */
-int record_mac(const unsigned char key[KDF_KEY_LEN], const char *collective_id, const char *path,
-	const struct record_field *fields, size_t count, char ret[RECORD_MAC_LEN + 1],
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int record_mac(const unsigned char key[KDF_KEY_LEN], const char *collective_id,
+	const char *path, const struct record_field *fields, size_t count,
+	char ret[RECORD_MAC_LEN + 1], struct err *err);
 
 /* -EBADMSG: mac is not the record's code, or is NULL. Compares in constant time. */
-int record_verify(const unsigned char key[KDF_KEY_LEN], const char *collective_id, const char *path,
-	const struct record_field *fields, size_t count, const char *mac,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int record_verify(const unsigned char key[KDF_KEY_LEN], const char *collective_id,
+	const char *path, const struct record_field *fields, size_t count, const char *mac,
+	struct err *err);
 
 #endif

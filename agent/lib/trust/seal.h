@@ -26,24 +26,24 @@
 struct bundle;
 
 /* 8 hex digits and a NUL. */
-int seal_key_id(const unsigned char collective_key[KDF_KEY_LEN], char ret[SEAL_KEY_ID_LEN + 1],
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int seal_key_id(const unsigned char collective_key[KDF_KEY_LEN],
+	char ret[SEAL_KEY_ID_LEN + 1], struct err *err);
 /* True when the text has the form of a sealed value, of whatever key. */
 bool seal_is_sealed(const char *text, size_t len);
 /* Returns the KEYID of a sealed value. False: the text is not a sealed value. */
 bool seal_key_of(const char *text, size_t len, char ret[SEAL_KEY_ID_LEN + 1]);
 /* Seals a value with the bundle's current key; the caller frees *ret_text. -EMSGSIZE: longer than
  * SEAL_VALUE_MAX. */
-int seal_value(const struct bundle *bundle, const char *etcd_key, const void *value, size_t len,
-	char **ret_text, struct err *err) MUST_CHECK;
+[[nodiscard]] int seal_value(const struct bundle *bundle, const char *etcd_key, const void *value,
+	size_t len, char **ret_text, struct err *err);
 /* Opens a value that was sealed with any key of the bundle. *ret is NUL-terminated; the caller
  * wipes and frees it. -EINVAL: not a sealed value. -ENOKEY: this member does not have the key.
  * -EBADMSG: the value was changed, or copied from another etcd key. */
-int seal_open(const struct bundle *bundle, const char *etcd_key, const char *text, size_t len,
-	char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int seal_open(const struct bundle *bundle, const char *etcd_key, const char *text,
+	size_t len, char **ret, size_t *ret_len, struct err *err);
 /* The same with a derived key (KDF_SEAL_KEY) of any collective, for backups. */
-int seal_open_with(const unsigned char key[KDF_KEY_LEN], const char *collective,
+[[nodiscard]] int seal_open_with(const unsigned char key[KDF_KEY_LEN], const char *collective,
 	const char *etcd_key, const char *text, size_t len, char **ret, size_t *ret_len,
-	struct err *err) MUST_CHECK;
+	struct err *err);
 
 #endif

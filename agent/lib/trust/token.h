@@ -35,14 +35,14 @@ struct token_psk {
 
 /* Makes a new token for a name; secret_free() *ret_text. -EINVAL: the name is invalid. ret_psk may
  * be NULL. */
-int token_make(
-	const char *name, char **ret_text, struct token_psk *ret_psk, struct err *err) MUST_CHECK;
+[[nodiscard]] int token_make(
+	const char *name, char **ret_text, struct token_psk *ret_psk, struct err *err);
 
 /* The whole text must be a token, without blanks or line ends around it. -EINVAL: the error begins
  * with "Invalid token format: ". */
-int token_parse(const char *text, struct token *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int token_parse(const char *text, struct token *ret, struct err *err);
 
-int token_derive(const struct token *token, struct token_psk *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int token_derive(const struct token *token, struct token_psk *ret, struct err *err);
 
 void token_wipe(struct token *token);
 void token_psk_wipe(struct token_psk *psk);

@@ -21,11 +21,11 @@
 
 /* receiver: the public key in the form of privkey_public(). The caller frees *ret_text. -EINVAL:
  * the public key is not acceptable. */
-int wrap_key(const char *receiver, const char *context, const unsigned char key[KDF_KEY_LEN],
-	char **ret_text, struct err *err) MUST_CHECK;
+[[nodiscard]] int wrap_key(const char *receiver, const char *context,
+	const unsigned char key[KDF_KEY_LEN], char **ret_text, struct err *err);
 /* The caller wipes ret. -EINVAL: not a wrapped key. -EBADMSG: it was changed, or is for another
  * member or context. */
-int wrap_open(const struct privkey *receiver, const char *context, const char *text,
-	unsigned char ret[KDF_KEY_LEN], struct err *err) MUST_CHECK;
+[[nodiscard]] int wrap_open(const struct privkey *receiver, const char *context, const char *text,
+	unsigned char ret[KDF_KEY_LEN], struct err *err);
 
 #endif

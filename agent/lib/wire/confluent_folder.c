@@ -133,13 +133,13 @@ static void add_commands(struct buf *b, unsigned fault, const char *program, con
 	bool begun = false;
 
 	if (of_folder & fault)
-		(void)!buf_printf(b, " && %s %s .", program, argument);
+		(void)buf_printf(b, " && %s %s .", program, argument);
 	for (size_t i = 0; i < ARRAY_SIZE(entries); i++) {
 		if (!(of_entries[i] & fault))
 			continue;
 		if (!begun)
-			(void)!buf_printf(b, " && %s -R %s", program, argument);
-		(void)!buf_printf(b, " %s", entries[i].name);
+			(void)buf_printf(b, " && %s -R %s", program, argument);
+		(void)buf_printf(b, " %s", entries[i].name);
 		begun = true;
 	}
 }
@@ -150,7 +150,7 @@ static char *make_commands(
 	CLEANUP(freep) char *user = user_name(uid);
 	struct buf b = BUF_INIT(COMMANDS_MAX);
 
-	(void)!buf_printf(&b, "cd %s", folder);
+	(void)buf_printf(&b, "cd %s", folder);
 	add_commands(&b, WRONG_OWNER, "chown", user, of_folder, of_entries);
 	add_commands(&b, WRONG_MODE, "chmod", "u+rwX", of_folder, of_entries);
 	return buf_take(&b);

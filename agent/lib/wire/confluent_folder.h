@@ -17,11 +17,11 @@
 #define CONFLUENT_BINDHOST    "::ffff:127.0.0.1"
 
 /* Fails if a file is missing, or if confluent would not listen at this port of loopback. `enable` corrects both. */
-int confluent_folder_check_contents(const char *folder, int port, struct err *err) MUST_CHECK;
+[[nodiscard]] int confluent_folder_check_contents(const char *folder, int port, struct err *err);
 /* Fails if confluent would refuse to start as this user, or could not use a file. *ret_commands is then a line for a shell that
  * corrects all of it, and the caller frees it. `enable` gives no file away by itself, because confluent's user can rename any file
  * of root's in that folder. */
-int confluent_folder_check_access(
-	const char *folder, uid_t uid, gid_t gid, char **ret_commands, struct err *err) MUST_CHECK;
+[[nodiscard]] int confluent_folder_check_access(
+	const char *folder, uid_t uid, gid_t gid, char **ret_commands, struct err *err);
 
 #endif

@@ -35,10 +35,10 @@ struct envelope {
 
 /* Splits a message into its parts, which still belong to the message. -EINVAL with the reason for a
  * message of any other kind. */
-int envelope_parse(const json *message, struct envelope *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int envelope_parse(const json *message, struct envelope *ret, struct err *err);
 
 /* -EPROTO if the text is not a greeting of this protocol; the error quotes it. */
-int envelope_check_banner(const char *text, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int envelope_check_banner(const char *text, size_t len, struct err *err);
 /* The number in a greeting of any version of confluent; -EPROTO: it is none. */
 int envelope_banner_version(const char *text, size_t len);
 

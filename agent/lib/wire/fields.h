@@ -62,25 +62,26 @@ struct field {
 /* Appends the fields to the object, and returns it. */
 json *fields_write(json *object, const struct field *fields, const void *record);
 /* After an error the record may be partly changed. */
-int fields_read(
-	const json *object, const struct field *fields, void *record, struct err *err) MUST_CHECK;
+[[nodiscard]] int fields_read(
+	const json *object, const struct field *fields, void *record, struct err *err);
 
 /* Prints and frees an object that is known to fit into max bytes, because the lengths of all its
  * strings are limited. The caller frees the result. */
 char *fields_print(json *object, size_t max);
 /* Parses the JSON of a record. -EINVAL: it is invalid, or larger than max bytes. */
-int fields_parse(const char *value, size_t len, size_t max, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int fields_parse(
+	const char *value, size_t len, size_t max, json **ret, struct err *err);
 
 /* Prints a whole record. The caller frees the result. */
 char *fields_encode(const struct field *fields, const void *record, size_t max);
 /* Parses and reads a whole record of `size` bytes, which must have no FIELD_POINTER. What is absent
  * becomes 0. After an error *ret is unchanged. */
-int fields_decode(const struct field *fields, void *ret, size_t size, const char *value, size_t len,
-	size_t max, struct err *err) MUST_CHECK;
+[[nodiscard]] int fields_decode(const struct field *fields, void *ret, size_t size,
+	const char *value, size_t len, size_t max, struct err *err);
 
 /* Read single members as FIELD_STRING and FIELD_COUNT. An absent one becomes "" or 0. */
-int field_text(
-	const json *object, const char *name, char *dst, size_t size, struct err *err) MUST_CHECK;
-int field_count(const json *object, const char *name, int64_t *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int field_text(
+	const json *object, const char *name, char *dst, size_t size, struct err *err);
+[[nodiscard]] int field_count(const json *object, const char *name, int64_t *ret, struct err *err);
 
 #endif

@@ -32,8 +32,8 @@ struct frame {
 
 /* Appends a frame. -EMSGSIZE: the body is too long, or b is full and unchanged; -EINVAL: the body
  * is empty, which would end the session. */
-int frame_put(struct buf *b, enum frame_type type, const void *body, size_t len) MUST_CHECK;
-int frame_put_json(struct buf *b, const json *value) MUST_CHECK;
+[[nodiscard]] int frame_put(struct buf *b, enum frame_type type, const void *body, size_t len);
+[[nodiscard]] int frame_put_json(struct buf *b, const json *value);
 
 /*
  * Looks for a frame at the beginning of b.
@@ -45,7 +45,7 @@ int frame_put_json(struct buf *b, const json *value) MUST_CHECK;
  *
  * The errors are detected as soon as the header is complete, and are final for the connection.
  */
-int frame_get(const struct buf *b, size_t max, struct frame *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int frame_get(const struct buf *b, size_t max, struct frame *ret, struct err *err);
 void frame_drop(struct buf *b, const struct frame *frame);
 
 #endif

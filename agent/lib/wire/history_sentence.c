@@ -55,7 +55,7 @@ static const char *sentence_field(const json *entry, const char *name)
 static void sentence_add(struct buf *b, const char *separator, const char *word, const char *text)
 {
 	if (*text)
-		(void)!buf_printf(b, "%s%s%s", b->len ? separator : "", word, text);
+		(void)buf_printf(b, "%s%s%s", b->len ? separator : "", word, text);
 }
 
 static void sentence_add_from_to(struct buf *b, const char *separator, const json *row)
@@ -101,7 +101,7 @@ static void sentence_add_moves(struct buf *b, const json *moves)
 			sentence_add_from_to(b, "; ", it);
 		last = from;
 		if (json_number(it, "nodes", &nodes, NULL) == 0)
-			(void)!buf_printf(b, " %.0f", nodes);
+			(void)buf_printf(b, " %.0f", nodes);
 	}
 	if (last)
 		sentence_add(b, " ", "", json_count(moves) == 1 && nodes == 1 ? "node" : "nodes");
@@ -112,10 +112,10 @@ static void sentence_add_nodes(struct buf *b, const json *entry, double nodes)
 {
 	double requested = nodes;
 
-	(void)!buf_printf(b, "%.0f", nodes);
+	(void)buf_printf(b, "%.0f", nodes);
 	if (json_as_number(json_get(entry, "requested"), &requested) && requested > nodes)
-		(void)!buf_printf(b, " of %.0f", requested);
-	(void)!buf_printf(b, " %s (%s) %s", MAX(nodes, requested) == 1 ? "node" : "nodes",
+		(void)buf_printf(b, " of %.0f", requested);
+	(void)buf_printf(b, " %s (%s) %s", MAX(nodes, requested) == 1 ? "node" : "nodes",
 		sentence_field(entry, "noderange"), nodes == 1 ? "was" : "were");
 }
 
@@ -127,7 +127,7 @@ static void sentence_add_objects(struct buf *b, const json *entry)
 	sentence_add(b, "", "group ", sentence_field(entry, "groups"));
 	sentence_add(b, " -> ", "", sentence_field(entry, "new_groups"));
 	if (b->len && *nodes)
-		(void)!buf_printf(b, " (%s)", nodes);
+		(void)buf_printf(b, " (%s)", nodes);
 	else
 		sentence_add(b, "", "", nodes);
 	sentence_add(b, " -> ", "", sentence_field(entry, "new_noderange"));

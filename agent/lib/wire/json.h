@@ -37,10 +37,10 @@ typedef struct cJSON json;
 /* text[0..len) must be exactly one value; free *ret with json_free(). -EINVAL with the byte offset
  * in the error text, which does not quote the input, because that may hold a secret. -ENOMEM: the value
  * does not fit into memory. */
-int json_parse(const char *text, size_t len, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int json_parse(const char *text, size_t len, json **ret, struct err *err);
 /* Appends the value without blanks, members in the order in which they were added, non-ASCII
  * characters unescaped. -EMSGSIZE: b is full and unchanged. */
-int json_print(const json *value, struct buf *b) MUST_CHECK;
+[[nodiscard]] int json_print(const json *value, struct buf *b);
 /* NULL is fine. */
 void json_free(json *value);
 /* Like json_free(), but overwrites every text first. */
@@ -74,25 +74,27 @@ const json *json_first(const json *value);
 const json *json_next(const json *child);
 #define json_foreach(it, value) for ((it) = json_first(value); (it); (it) = json_next(it))
 
-int json_str(const json *object, const char *path, const char **ret, struct err *err) MUST_CHECK;
-int json_bool(const json *object, const char *path, bool *ret, struct err *err) MUST_CHECK;
-int json_i64(const json *object, const char *path, int64_t *ret, struct err *err) MUST_CHECK;
-int json_u64(const json *object, const char *path, uint64_t *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int json_str(const json *object, const char *path, const char **ret, struct err *err);
+[[nodiscard]] int json_bool(const json *object, const char *path, bool *ret, struct err *err);
+[[nodiscard]] int json_i64(const json *object, const char *path, int64_t *ret, struct err *err);
+[[nodiscard]] int json_u64(const json *object, const char *path, uint64_t *ret, struct err *err);
 /* A JSON number, which may have a fraction: for durations and the like. */
-int json_number(const json *object, const char *path, double *ret, struct err *err) MUST_CHECK;
-int json_object(const json *object, const char *path, const json **ret, struct err *err) MUST_CHECK;
-int json_array(const json *object, const char *path, const json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int json_number(const json *object, const char *path, double *ret, struct err *err);
+[[nodiscard]] int json_object(
+	const json *object, const char *path, const json **ret, struct err *err);
+[[nodiscard]] int json_array(
+	const json *object, const char *path, const json **ret, struct err *err);
 /* Decodes a base64 text and appends the bytes to b; -EMSGSIZE above its limit. */
-int json_b64(const json *object, const char *path, struct buf *b, struct err *err) MUST_CHECK;
+[[nodiscard]] int json_b64(const json *object, const char *path, struct buf *b, struct err *err);
 
-int json_str_or(const json *object, const char *path, const char *dflt, const char **ret,
-	struct err *err) MUST_CHECK;
-int json_bool_or(
-	const json *object, const char *path, bool dflt, bool *ret, struct err *err) MUST_CHECK;
-int json_i64_or(const json *object, const char *path, int64_t dflt, int64_t *ret,
-	struct err *err) MUST_CHECK;
-int json_u64_or(const json *object, const char *path, uint64_t dflt, uint64_t *ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int json_str_or(
+	const json *object, const char *path, const char *dflt, const char **ret, struct err *err);
+[[nodiscard]] int json_bool_or(
+	const json *object, const char *path, bool dflt, bool *ret, struct err *err);
+[[nodiscard]] int json_i64_or(
+	const json *object, const char *path, int64_t dflt, int64_t *ret, struct err *err);
+[[nodiscard]] int json_u64_or(
+	const json *object, const char *path, uint64_t dflt, uint64_t *ret, struct err *err);
 
 json *json_new_object(void);
 /* An object with this one member. Takes the child. */

@@ -20,12 +20,12 @@ struct phase_file {
 };
 
 /* -ENOENT: there is no file. */
-int phase_file_read(const char *folder, struct phase_file *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int phase_file_read(const char *folder, struct phase_file *ret, struct err *err);
 /* The file is on disk when this returns. command may be NULL. */
-int phase_file_write(
-	const char *folder, const char *phase, const char *command, struct err *err) MUST_CHECK;
+[[nodiscard]] int phase_file_write(
+	const char *folder, const char *phase, const char *command, struct err *err);
 /* Creates the folder, and returns the descriptor that holds the lock. */
-int phase_file_lock(const char *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] int phase_file_lock(const char *folder, struct err *err);
 /* Sets ret->command to the command that has to be repeated, or to "". */
 void phase_file_unfinished(const char *folder, struct phase_file *ret);
 

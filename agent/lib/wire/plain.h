@@ -6,6 +6,6 @@
 #include "wire/json.h"
 
 /* Appends the value as confluent's nodeattrib shows it, and as JSON where that has no form for it. */
-int plain_print(const json *value, struct buf *b) MUST_CHECK;
+[[nodiscard]] int plain_print(const json *value, struct buf *b);
 
 #endif

@@ -74,7 +74,7 @@ static char *service_cfg_find(const char *text, const char *header, const char *
 		len = strcspn(part, "\r\n");
 		part = text_trim(part, &len);
 		/* The value is shorter than its file. */
-		(void)!buf_printf(&value, "%s%.*s", found ? " " : "", (int)len, part);
+		(void)buf_printf(&value, "%s%.*s", found ? " " : "", (int)len, part);
 		found = true;
 	}
 	return found ? xstrdup(buf_cstr(&value)) : NULL;

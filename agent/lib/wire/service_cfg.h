@@ -32,13 +32,13 @@ bool service_line_sets(const struct service_line *line, const char *header, cons
 
 /* Reads an option from the file in confluent's folder, with a blank between the lines of its value. The caller frees *ret,
  * which is NULL if the file or the option is missing. */
-int service_cfg_read(const char *folder, const char *header, const char *option, char **ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int service_cfg_read(
+	const char *folder, const char *header, const char *option, char **ret, struct err *err);
 /* The same for `logdirectory`. -EINVAL: only confluent can tell which folder that is. */
-int service_cfg_read_logs(const char *folder, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int service_cfg_read_logs(const char *folder, char **ret, struct err *err);
 /* Reads the mode that confluent gives its Unix socket, and the name of its group. The caller frees *ret_group, which is
  * NULL for confluent's own group. */
-int service_cfg_read_socket(
-	const char *folder, mode_t *ret_mode, char **ret_group, struct err *err) MUST_CHECK;
+[[nodiscard]] int service_cfg_read_socket(
+	const char *folder, mode_t *ret_mode, char **ret_group, struct err *err);
 
 #endif

@@ -40,15 +40,15 @@ struct departure {
 /* True: the verdict may still change, so a join that began `waited` ago should wait. */
 bool departure_is_pending(const struct departure *d, usec_t waited, usec_t now);
 /* -EBUSY: the server may not join another collective. */
-int departure_check_join(const struct departure *d, usec_t now, struct err *err) MUST_CHECK;
+[[nodiscard]] int departure_check_join(const struct departure *d, usec_t now, struct err *err);
 /* True: the server is a voter that counts on others to keep the majority. */
 bool departure_needs_claim(const struct departure *d);
 /* The last check of a voter that leaves; etcd->active counts only those that stay. leaver: a voter that is leaving at the
  * same time; NULL: none. -EBUSY: the others have no majority without this one. */
-int departure_check_claim(
-	const struct departure_etcd *etcd, const char *leaver, struct err *err) MUST_CHECK;
+[[nodiscard]] int departure_check_claim(
+	const struct departure_etcd *etcd, const char *leaver, struct err *err);
 /* -EBUSY: no other server could keep the database if this one was deleted, or that is unknown. */
-int departure_check_deletion(const struct departure_etcd *etcd, struct err *err) MUST_CHECK;
+[[nodiscard]] int departure_check_deletion(const struct departure_etcd *etcd, struct err *err);
 /* True: the server is a voter, and the others have no majority without it. */
 bool departure_breaks_quorum(const struct departure_etcd *etcd);
 

@@ -57,10 +57,10 @@ bool etcd_version_loses_members(const char *version);
 void etcd_versions_add(struct etcd_versions *versions, const char *running);
 
 /* -EPROTONOSUPPORT: this version must not start; err names both versions and the remedy, in less than 256 bytes. */
-int etcd_version_check(
-	const char *version, const struct etcd_versions *versions, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_version_check(
+	const char *version, const struct etcd_versions *versions, struct err *err);
 /* *ret is the first program that fits. If none does, it is the one that err is about. programs->n must not be 0. */
-int etcd_version_pick(const struct etcd_programs *programs, const struct etcd_versions *versions,
-	size_t *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_version_pick(const struct etcd_programs *programs,
+	const struct etcd_versions *versions, size_t *ret, struct err *err);
 
 #endif

@@ -13,6 +13,6 @@
 /* An unknown version, NULL or "", counts as the present one. */
 bool release_is_too_old(const char *version);
 /* -EPROTONOSUPPORT: the server has to be upgraded. */
-int release_check(const char *server, const char *version, struct err *err) MUST_CHECK;
+[[nodiscard]] int release_check(const char *server, const char *version, struct err *err);
 
 #endif

@@ -82,8 +82,8 @@ void sm_get_info(const struct sm *sm, usec_t next_wakeup, struct sm_info *ret);
 
 /* Append the table to a buffer: as a section of markdown, as a list of mdoc, as a digraph of
  * Graphviz. Errors are those of struct buf. */
-int sm_print_markdown(const struct sm_machine *machine, struct buf *b) MUST_CHECK;
-int sm_print_mdoc(const struct sm_machine *machine, struct buf *b) MUST_CHECK;
-int sm_print_graphviz(const struct sm_machine *machine, struct buf *b) MUST_CHECK;
+[[nodiscard]] int sm_print_markdown(const struct sm_machine *machine, struct buf *b);
+[[nodiscard]] int sm_print_mdoc(const struct sm_machine *machine, struct buf *b);
+[[nodiscard]] int sm_print_graphviz(const struct sm_machine *machine, struct buf *b);
 
 #endif

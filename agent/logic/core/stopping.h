@@ -133,9 +133,9 @@ bool stopping_is_cut_off(const struct stopping_etcd *etcd, const char *unreached
 /* The most voters that work, stay and all reach each other; bits for the indexes in `at`. */
 uint32_t stopping_connected(const struct stopping_etcd *etcd);
 /* -EBUSY: enough voters would be left, but too few of them reach each other. */
-int stopping_check_links(const struct stopping_etcd *etcd, struct err *err) MUST_CHECK;
+[[nodiscard]] int stopping_check_links(const struct stopping_etcd *etcd, struct err *err);
 /* -EBUSY: too few voters would be left; the text has the numbers. */
-int stopping_check_quorum(const struct stopping_etcd *etcd, struct err *err) MUST_CHECK;
+[[nodiscard]] int stopping_check_quorum(const struct stopping_etcd *etcd, struct err *err);
 bool stopping_has_voter(const struct stopping_etcd *etcd);
 
 #endif

@@ -87,11 +87,11 @@ bool attribute_is_hash(const char *text);
 char *attribute_note(const struct attribute *attribute, const char *name, const char *value);
 /* -EINVAL: the text is too long, not UTF-8, or has a control character other than tab and newline. err does not quote the
  * text, which may be a secret. */
-int attribute_check_text(const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int attribute_check_text(const char *value, size_t len, struct err *err);
 /* The same check, and that the row accepts the value, which has no {fields}. The error has upstream's words ("Attribute
  * console.method does not accept value telnet (valid values would be ssh,ipmi,…)"). name is as typed, for the error. */
-int attribute_check_value(const struct attribute *attribute, const char *name, const char *value,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int attribute_check_value(
+	const struct attribute *attribute, const char *name, const char *value, struct err *err);
 /* Does the whole name match the shell pattern, with '*', '?', [a-z] and [!a-z]? There are no escapes; a '[' without ']' is a
  * literal character. Case matters. The time is at most proportional to the product of both lengths. */
 bool attribute_matches(const char *pattern, const char *name);

@@ -13,6 +13,6 @@
 #define CATALOG_SOURCE_MAX ((size_t)1 << 20)
 
 /* The caller frees *ret. -EINVAL: the file has no complete dictionary of that form. */
-int catalog_source_parse(const char *source, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int catalog_source_parse(const char *source, char **ret, struct err *err);
 
 #endif

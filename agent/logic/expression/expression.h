@@ -21,9 +21,9 @@ enum expression_kind {
 /* Call it when an attribute is set. With INVALID, err has the text that follows "Bad Request - ". */
 enum expression_kind expression_classify(const char *text, size_t len, struct err *err);
 /* Appends a PLAIN text with single braces in place of doubled ones. -EINVAL: another text; -EMSGSIZE. */
-int expression_unescape(const char *text, size_t len, struct buf *out) MUST_CHECK;
+[[nodiscard]] int expression_unescape(const char *text, size_t len, struct buf *out);
 /* Appends a text with every brace doubled, which makes it PLAIN. -EMSGSIZE. */
-int expression_escape(const char *text, size_t len, struct buf *out) MUST_CHECK;
+[[nodiscard]] int expression_escape(const char *text, size_t len, struct buf *out);
 
 /* Work of one evaluation, in units of some nanoseconds: a few milliseconds in all. */
 #define EXPRESSION_BUDGET ((size_t)500000)
@@ -42,7 +42,7 @@ struct expression_scope {
 };
 
 /* Appends the value. -EINVAL: there is none; err says why. */
-int expression_evaluate(const char *text, size_t len, const struct expression_scope *scope,
-	struct buf *out, struct err *err) MUST_CHECK;
+[[nodiscard]] int expression_evaluate(const char *text, size_t len,
+	const struct expression_scope *scope, struct buf *out, struct err *err);
 
 #endif

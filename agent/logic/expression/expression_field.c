@@ -237,7 +237,7 @@ static int token_fraction(const char *s, size_t len, struct expr_int *ret)
 
 /* The value of a NUMBER. *ret_fraction: it has a fraction or an exponent; *ret is the integer part. -EINVAL: it is no
  * valid number. -ERANGE: it is too large. */
-static int MUST_CHECK expr_token_number(
+[[nodiscard]] static int expr_token_number(
 	const struct expr_token *token, struct expr_int *ret, bool *ret_fraction)
 {
 	const char *s = token->s;
@@ -276,7 +276,7 @@ static int put_code(const char *s, size_t len, size_t count, struct buf *out)
 }
 
 /* Appends a TEXT without its quotes, and with escapes replaced. -EINVAL: a bad \x or \u; -EMSGSIZE. */
-static int MUST_CHECK expr_token_text(const struct expr_token *token, struct buf *out)
+[[nodiscard]] static int expr_token_text(const struct expr_token *token, struct buf *out)
 {
 	static const char from[] = "\\'\"ntr";
 	static const char to[] = "\\'\"\n\t\r";

@@ -8,6 +8,6 @@
 
 /* Evaluates eval->field. Initialize ret with EXPR_VALUE_INIT, and free it with expr_value_done() in any case.
  * -EINVAL: eval->err says why. */
-int expr_field_evaluate(struct expr_eval *eval, struct expr_value *ret) MUST_CHECK;
+[[nodiscard]] int expr_field_evaluate(struct expr_eval *eval, struct expr_value *ret);
 
 #endif

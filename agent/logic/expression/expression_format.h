@@ -17,9 +17,9 @@
 
 /* Append the number or text in that format. -EINVAL: the format is invalid or not for such a value; err says why. -E2BIG:
  * the result has more than EXPR_FORMAT_FIELD_MAX characters; err is not set. -EMSGSIZE: out is full; err is not set. */
-int expr_format_int(const struct expr_int *number, const char *format, size_t len, struct buf *out,
-	struct err *err) MUST_CHECK;
-int expr_format_text(const char *text, size_t text_len, const char *format, size_t len,
-	struct buf *out, struct err *err) MUST_CHECK;
+[[nodiscard]] int expr_format_int(const struct expr_int *number, const char *format, size_t len,
+	struct buf *out, struct err *err);
+[[nodiscard]] int expr_format_text(const char *text, size_t text_len, const char *format,
+	size_t len, struct buf *out, struct err *err);
 
 #endif

@@ -2,6 +2,7 @@
 #include "expression/expression_int.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 
 #define MAGNITUDE_MAX (~(expr_magnitude)0)
 
@@ -41,7 +42,6 @@ static unsigned digit_of(char c)
 
 int expr_int_digits(const char *s, size_t len, unsigned base, struct expr_int *ret)
 {
-	const expr_magnitude most = MAGNITUDE_MAX / base;
 	expr_magnitude v = 0;
 	bool digit_before = false;
 	bool large = false;
@@ -56,8 +56,7 @@ int expr_int_digits(const char *s, size_t len, unsigned base, struct expr_int *r
 		if (digit >= base)
 			return -EINVAL;
 		digit_before = true;
-		large |= v > most || v * base > MAGNITUDE_MAX - digit;
-		v = v * base + digit;
+		large |= ckd_mul(&v, v, base) || ckd_add(&v, v, digit);
 	}
 	if (!digit_before)
 		return -EINVAL;
@@ -96,15 +95,17 @@ size_t expr_int_print(const struct expr_int *a, unsigned base, char dst[EXPR_INT
 
 int expr_int_add(const struct expr_int *a, const struct expr_int *b, struct expr_int *ret)
 {
+	expr_magnitude sum;
+
 	if (a->negative != b->negative) {
 		*ret = a->magnitude < b->magnitude
 			       ? int_make(b->magnitude - a->magnitude, b->negative)
 			       : int_make(a->magnitude - b->magnitude, a->negative);
 		return 0;
 	}
-	if (a->magnitude > MAGNITUDE_MAX - b->magnitude)
+	if (ckd_add(&sum, a->magnitude, b->magnitude))
 		return -ERANGE;
-	*ret = int_make(a->magnitude + b->magnitude, a->negative);
+	*ret = int_make(sum, a->negative);
 	return 0;
 }
 
@@ -117,9 +118,11 @@ int expr_int_sub(const struct expr_int *a, const struct expr_int *b, struct expr
 
 int expr_int_mul(const struct expr_int *a, const struct expr_int *b, struct expr_int *ret)
 {
-	if (b->magnitude && a->magnitude > MAGNITUDE_MAX / b->magnitude)
+	expr_magnitude product;
+
+	if (ckd_mul(&product, a->magnitude, b->magnitude))
 		return -ERANGE;
-	*ret = int_make(a->magnitude * b->magnitude, a->negative != b->negative);
+	*ret = int_make(product, a->negative != b->negative);
 	return 0;
 }
 

@@ -29,25 +29,25 @@ void expr_int_negate(struct expr_int *a);
 
 /* Reads digits of a base up to 36, letters in either case, single underscores between digits. -EINVAL: other
  * characters; -ERANGE. */
-int expr_int_digits(const char *s, size_t len, unsigned base, struct expr_int *ret) MUST_CHECK;
+[[nodiscard]] int expr_int_digits(const char *s, size_t len, unsigned base, struct expr_int *ret);
 /* Writes the absolute value in base 2, 8, 10 or 16, with small letters; returns its length. */
 size_t expr_int_print(const struct expr_int *a, unsigned base, char dst[EXPR_INT_TEXT_MAX]);
 
-int expr_int_add(
-	const struct expr_int *a, const struct expr_int *b, struct expr_int *ret) MUST_CHECK;
-int expr_int_sub(
-	const struct expr_int *a, const struct expr_int *b, struct expr_int *ret) MUST_CHECK;
-int expr_int_mul(
-	const struct expr_int *a, const struct expr_int *b, struct expr_int *ret) MUST_CHECK;
+[[nodiscard]] int expr_int_add(
+	const struct expr_int *a, const struct expr_int *b, struct expr_int *ret);
+[[nodiscard]] int expr_int_sub(
+	const struct expr_int *a, const struct expr_int *b, struct expr_int *ret);
+[[nodiscard]] int expr_int_mul(
+	const struct expr_int *a, const struct expr_int *b, struct expr_int *ret);
 /* The quotient rounds towards minus infinity, the remainder has the sign of b; both may be NULL.
  * -EDOM: b is 0. */
-int expr_int_divide(const struct expr_int *a, const struct expr_int *b,
-	struct expr_int *ret_quotient, struct expr_int *ret_remainder) MUST_CHECK;
+[[nodiscard]] int expr_int_divide(const struct expr_int *a, const struct expr_int *b,
+	struct expr_int *ret_quotient, struct expr_int *ret_remainder);
 /* Shifts a by b bits to the left, or to the right, rounding towards minus infinity. -EDOM: b is negative. */
-int expr_int_shift(const struct expr_int *a, const struct expr_int *b, bool left,
-	struct expr_int *ret) MUST_CHECK;
+[[nodiscard]] int expr_int_shift(
+	const struct expr_int *a, const struct expr_int *b, bool left, struct expr_int *ret);
 /* op is '&', '|' or '^'. Negative numbers are in two's complement, with endless ones to the left. */
-int expr_int_bits(const struct expr_int *a, const struct expr_int *b, char op,
-	struct expr_int *ret) MUST_CHECK;
+[[nodiscard]] int expr_int_bits(
+	const struct expr_int *a, const struct expr_int *b, char op, struct expr_int *ret);
 
 #endif

@@ -23,7 +23,7 @@ struct expr_eval {
 };
 
 /* Takes work from the budget. -EINVAL: the budget is spent. */
-int expr_eval_charge(struct expr_eval *eval, size_t work) MUST_CHECK;
+[[nodiscard]] int expr_eval_charge(struct expr_eval *eval, size_t work);
 /* Sets eval->err, with the field in front of the text. Returns -EINVAL. */
 int expr_eval_fail(struct expr_eval *eval, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
@@ -51,21 +51,23 @@ struct expr_value {
 void expr_value_done(struct expr_value *v);
 
 /* The value of a name: n1, node, or an attribute. */
-int expr_value_lookup(struct expr_eval *eval, const char *name, struct expr_value *ret) MUST_CHECK;
+[[nodiscard]] int expr_value_lookup(
+	struct expr_eval *eval, const char *name, struct expr_value *ret);
 /* Turns a text that is an integer into the integer; leaves other values as they are. */
 void expr_value_read_integer(struct expr_value *v);
-int expr_value_negate(struct expr_eval *eval, struct expr_value *v) MUST_CHECK;
+[[nodiscard]] int expr_value_negate(struct expr_eval *eval, struct expr_value *v);
 /* left = left op right. op is one of + - * / % & | ^, or < and > for shifts. */
-int expr_value_binary(struct expr_eval *eval, struct expr_value *left, char op,
-	struct expr_value *right) MUST_CHECK;
+[[nodiscard]] int expr_value_binary(
+	struct expr_eval *eval, struct expr_value *left, char op, struct expr_value *right);
 
 /* Replace the text v by one of its characters, or by a part of it. */
-int expr_value_index(
-	struct expr_eval *eval, struct expr_value *v, const struct expr_value *i) MUST_CHECK;
-int expr_value_slice(
-	struct expr_eval *eval, struct expr_value *v, const struct expr_slice *slice) MUST_CHECK;
+[[nodiscard]] int expr_value_index(
+	struct expr_eval *eval, struct expr_value *v, const struct expr_value *i);
+[[nodiscard]] int expr_value_slice(
+	struct expr_eval *eval, struct expr_value *v, const struct expr_slice *slice);
 /* The number of an index or a size, which must be an integer. */
-int expr_value_count(struct expr_eval *eval, const struct expr_value *v, int64_t *ret) MUST_CHECK;
+[[nodiscard]] int expr_value_count(
+	struct expr_eval *eval, const struct expr_value *v, int64_t *ret);
 
 /* A function that replaces the value v by its result. args has the first EXPR_ARGS_MAX arguments, count is the number of
  * all. */

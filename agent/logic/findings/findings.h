@@ -137,6 +137,6 @@ bool findings_is_silenced(const char *silence, const char *id);
 int findings_check_silence(const char *silence, struct err *why);
 
 /* Appends the table for docs/reference/findings.md. */
-int findings_print_markdown(struct buf *b) MUST_CHECK;
+[[nodiscard]] int findings_print_markdown(struct buf *b);
 
 #endif

@@ -58,9 +58,9 @@ static char *names_text(const char **names, size_t n)
 	}
 	natsort_sort(names, n);
 	for (size_t i = 0; i < MIN(n, (size_t)NAMES_MAX); i++)
-		(void)!buf_printf(&b, "%s%s", i ? ", " : "", names[i]);
+		(void)buf_printf(&b, "%s%s", i ? ", " : "", names[i]);
 	if (n > NAMES_MAX)
-		(void)!buf_printf(&b, " and %zu more", n - NAMES_MAX);
+		(void)buf_printf(&b, " and %zu more", n - NAMES_MAX);
 	return buf_take(&b);
 }
 

@@ -37,8 +37,8 @@
  * indexes into members; it is empty after an error. unknown (may be NULL) becomes the
  * comma-separated list of unknown names, each once, or stays empty where they do not fit. 0, or
  * -EINVAL with a text that quotes the candidates and gives the position of the error. */
-int candidates_evaluate(const struct db *db, const char *const *members, size_t n, const char *text,
-	struct bitset *ret, struct buf *unknown, struct err *err) MUST_CHECK;
+[[nodiscard]] int candidates_evaluate(const struct db *db, const char *const *members, size_t n,
+	const char *text, struct bitset *ret, struct buf *unknown, struct err *err);
 
 /* ---- following the database ---- */
 

@@ -157,11 +157,11 @@ char *db_value_key(
  * ATTRIBUTE_VALUE_MAX. In an expression a reference to a hidden, unset or broken attribute is "",
  * while one that leads back to itself breaks every expression that refers to it. -EINVAL with
  * upstream's text: the value is broken; -ENOENT: unset; -EACCES: hidden. */
-int db_node_text(const struct db *db, uint32_t node, const struct db_value *value, struct buf *out,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int db_node_text(const struct db *db, uint32_t node, const struct db_value *value,
+	struct buf *out, struct err *err);
 /* Evaluates any expression on the node. */
-int db_node_evaluate(const struct db *db, uint32_t node, const char *expression, struct buf *out,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int db_node_evaluate(const struct db *db, uint32_t node, const char *expression,
+	struct buf *out, struct err *err);
 
 /* Calls fn for each attribute that the node has, own or inherited, or that the group has, in code
  * point order of names, until fn returns false. `groups` and `noderange` are

@@ -45,7 +45,7 @@ const char *db_other_name(const struct db *db, const char *name, char dst[ATTRIB
 const char *db_stored_name(const struct db *db, const char *name, char dst[ATTRIBUTE_NAME_MAX + 1]);
 /* -EINVAL: a secret would begin to use its former name. A member of an earlier release passes that to a confluent that does not
  * list the secret, where nodes can read it. db may be NULL. */
-int db_check_storable(const struct db *db, const char *name, struct err *err) MUST_CHECK;
+[[nodiscard]] int db_check_storable(const struct db *db, const char *name, struct err *err);
 /* Returns that name of the attribute under which the node has its effective value. If a node or group has both, the later
  * value counts. */
 const char *db_effective_name(

@@ -214,8 +214,8 @@ struct db_object *db_object_find(const struct db *db, bool of_group, const char 
 bool db_value_of(const struct db *db, const struct db_node *node, const struct db_name *name,
 	struct db_value *ret);
 /* As db_node_evaluate(); *ret_work is the part of DB_EVALUATION_WORK that it took. */
-int db_evaluate_counted(const struct db *db, uint32_t node, const char *expression, struct buf *out,
-	size_t *ret_work, struct err *err) MUST_CHECK;
+[[nodiscard]] int db_evaluate_counted(const struct db *db, uint32_t node, const char *expression,
+	struct buf *out, size_t *ret_work, struct err *err);
 
 /* The node for which an expression is evaluated. It need not be in the database. */
 struct db_scope {
@@ -227,8 +227,8 @@ struct db_scope {
 };
 
 /* As db_evaluate_counted(). */
-int db_evaluate_in(const struct db_scope *scope, const char *expression, struct buf *out,
-	size_t *ret_work, struct err *err) MUST_CHECK;
+[[nodiscard]] int db_evaluate_in(const struct db_scope *scope, const char *expression,
+	struct buf *out, size_t *ret_work, struct err *err);
 
 /* ---- db_read.c ---- */
 

@@ -185,9 +185,9 @@ static const char *visit_read(struct visit *v, const struct db_value *value)
 
 	buf_reset(&v->text);
 	if (value->kind == DB_PLAIN)
-		(void)!buf_str(&v->text, value->text);
+		(void)buf_str(&v->text, value->text);
 	else if (value->kind == DB_EXPRESSION && !v->of_group)
-		(void)!db_evaluate_counted(
+		(void)db_evaluate_counted(
 			v->db, v->object->number, value->text, &v->text, &work, NULL);
 	v->work += work / EVALUATION_UNITS;
 	return buf_cstr(&v->text);
@@ -200,8 +200,7 @@ static bool visit_on_attribute(const char *name, const struct db_value *value, v
 	v->work++;
 	if (!v->of_group && attribute_identifies_node(name)) {
 		visit_read(v, value);
-		for (size_t i = 0; i < v->text.len; i++)
-			v->text.data[i] = text_lower(v->text.data[i]);
+		text_lower_all(v->text.data, v->text.len);
 		visit_report(v, DB_REFERENCE_ADDRESS, name, buf_cstr(&v->text));
 	}
 	if (value->inherited && value->kind == DB_PLAIN)

@@ -63,13 +63,13 @@ struct noderange_source {
 
 /* Replaces ret by the selected nodes; leaves it as it is on failure. -EINVAL: err has the text that follows "Invalid
  * Noderange: ". -EAGAIN, only with a progress: call again with the same text. */
-int noderange_evaluate(const struct noderange_source *source, const char *text, struct bitset *ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int noderange_evaluate(const struct noderange_source *source, const char *text,
+	struct bitset *ret, struct err *err);
 
 /* Does the text lack an operand, for example because a variable of a shell was empty ("compute@", "~",
  * "location.rack=")? It would then select other nodes than were meant; err says where. Other errors in the text are not
  * reported here. */
-bool noderange_lacks_operand(const char *text, struct err *err) MUST_CHECK;
+[[nodiscard]] bool noderange_lacks_operand(const char *text, struct err *err);
 
 /* Calls fn with each name that the evaluation of the text would look up among nodes and groups, at most max. Groups are
  * not followed. False: names may be missing, because there are more or the text is invalid. */
@@ -88,10 +88,10 @@ struct noderange_names {
 void noderange_names_done(struct noderange_names *names);
 /* Lists the names in a text, without duplicates, in the order of the text; in natural order if the text has a page (< or
  * >). A missing operand is an error. */
-int noderange_expand(const char *text, struct noderange_names *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int noderange_expand(const char *text, struct noderange_names *ret, struct err *err);
 /* The same in pieces, unless progress is NULL. -EAGAIN: call again. */
-int noderange_expand_piece(struct noderange_progress *progress, const char *text,
-	struct noderange_names *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int noderange_expand_piece(struct noderange_progress *progress, const char *text,
+	struct noderange_names *ret, struct err *err);
 
 /* A group that may replace its members in an abbreviated list. */
 struct noderange_group {

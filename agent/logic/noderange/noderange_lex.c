@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -69,9 +70,8 @@ static int lex_number(struct noderange_lexer *lexer, struct noderange_token *tok
 		return noderange_fail(lexer->in, token->at, err,
 			"Invalid syntax: '%c' must be followed by a number", text[token->at]);
 	for (; lexer->at < lexer->end && text_is_digit(text[lexer->at]); lexer->at++) {
-		size_t digit = (size_t)(text[lexer->at] - '0');
-
-		number = number > (SIZE_MAX - digit) / 10 ? SIZE_MAX : number * 10 + digit;
+		if (ckd_mul(&number, number, 10) || ckd_add(&number, number, text[lexer->at] - '0'))
+			number = SIZE_MAX;
 	}
 	token->number = number;
 	token->end = lexer->at;

@@ -34,10 +34,10 @@ static inline const char *noderange_list_name(const struct noderange_list *list,
 /* Builds or enlarges the hash table for n more names. Optional: avoids growing step by step. */
 void noderange_list_expect(struct noderange_list *list, size_t n);
 /* Adds a name that the caller knows is not in the list. -EMSGSIZE: the pool is full. */
-int noderange_list_append(struct noderange_list *list, const char *name, size_t len) MUST_CHECK;
+[[nodiscard]] int noderange_list_append(struct noderange_list *list, const char *name, size_t len);
 /* Adds the name unless it is in the list; *ret is its number. -EMSGSIZE. */
-int noderange_list_add(
-	struct noderange_list *list, const char *name, size_t len, uint32_t *ret) MUST_CHECK;
+[[nodiscard]] int noderange_list_add(
+	struct noderange_list *list, const char *name, size_t len, uint32_t *ret);
 /* Returns false if the name is not in the list. */
 bool noderange_list_find(struct noderange_list *list, const char *name, size_t len, uint32_t *ret);
 

@@ -22,14 +22,14 @@
 struct regex;
 
 /* Adds its work to *spent, as regex_search() does. -EINVAL: the text says what is wrong with the expression. */
-int regex_new(struct regex **ret, const char *expression, size_t len, uint64_t *spent,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int regex_new(
+	struct regex **ret, const char *expression, size_t len, uint64_t *spent, struct err *err);
 void regex_free(struct regex *regex); /* NULL is fine */
 DEFINE_CLEANUP(struct regex *, regex_free)
 
 /* 1: found, 0: not found, -E2BIG: the expression has too many ways to match in a text of this length. Adds an
  * estimate of the work to *spent, in units of one or two nanoseconds. */
-int regex_search(
-	const struct regex *regex, const char *text, size_t len, uint64_t *spent) MUST_CHECK;
+[[nodiscard]] int regex_search(
+	const struct regex *regex, const char *text, size_t len, uint64_t *spent);
 
 #endif

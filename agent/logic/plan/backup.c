@@ -724,7 +724,7 @@ static char *backup_group_list(const struct backup_object *object)
 		n--;
 	/* backup_join() has limited the length */
 	for (size_t i = 0; i < n; i++)
-		(void)!buf_printf(&text, "%s%s", i ? "," : "", object->groups.at[i]);
+		(void)buf_printf(&text, "%s%s", i ? "," : "", object->groups.at[i]);
 	return xstrdup(buf_cstr(&text));
 }
 
@@ -799,7 +799,7 @@ struct difference {
 static void difference_add(struct difference *d, const char *name)
 {
 	if (d->n++ < NAMED_MAX)
-		(void)!buf_printf(&d->names, "%s%s", d->n > 1 ? ", " : "", name);
+		(void)buf_printf(&d->names, "%s%s", d->n > 1 ? ", " : "", name);
 }
 
 bool backup_has_text(const struct db *db, bool node, uint32_t number, const char *name,

@@ -143,7 +143,7 @@ void backup_note(struct backup *backup, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* True: the backup makes a profile pending or arms a node, so the check will ask which profiles are diskless. */
 bool backup_has_deployments(const struct backup *backup);
 /* -EEXIST: this database needs another mode; the error names the remedy. */
-int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *err) MUST_CHECK;
+[[nodiscard]] int backup_check_mode(enum backup_mode mode, const struct db *db, struct err *err);
 /* Checks some hundred objects. False: all are checked. The next call may be with another
  * database. */
 bool backup_check(struct backup *backup, const struct db *db);

@@ -25,7 +25,7 @@ struct backup_edit {
 };
 
 /* -EINVAL: a command would refuse the value, or would take it for an expression. */
-int backup_edit_check(const struct backup_edit *edit, struct err *err) MUST_CHECK;
+[[nodiscard]] int backup_edit_check(const struct backup_edit *edit, struct err *err);
 /* Returns the mark. The caller frees it. */
 char *backup_edit_mark(const struct backup_edit *edit);
 /* The same for a user or user group. role may be NULL. */

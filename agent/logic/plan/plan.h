@@ -77,46 +77,48 @@ typedef bool plan_admit_fn(size_t nodes, void *arg);
 void plan_pieces_set_admit(struct plan_pieces *pieces, plan_admit_fn *admit, void *arg);
 
 /* Changes existing nodes. The noderange must not be empty. */
-int plan_new_node_set(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *noderange, const struct plan_change *changes, size_t n,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int plan_new_node_set(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *noderange, const struct plan_change *changes,
+	size_t n, struct err *err);
 /* Creates nodes. names: a noderange that names them explicitly; one: it is a single name instead.
  * Existing nodes are changed as by plan_new_node_set(), without patterns, and count as created. */
-int plan_new_node_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *names, bool one, const struct plan_change *changes, size_t n,
-	struct err *err) MUST_CHECK;
-int plan_new_node_delete(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *noderange, struct err *err) MUST_CHECK;
+[[nodiscard]] int plan_new_node_create(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *names, bool one, const struct plan_change *changes,
+	size_t n, struct err *err);
+[[nodiscard]] int plan_new_node_delete(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *noderange, struct err *err);
 /* The same for nodes by name; missing nodes are no error. */
 struct plan *plan_new_node_delete_names(const char *const *names, size_t n);
 /* to: an expression, evaluated on each node. No new name may be that of an existing node, even if
  * the same request renames that node. A node with invalid keys is not renamed, because they would
  * be lost. */
-int plan_new_node_rename(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *noderange, const char *to, struct err *err) MUST_CHECK;
+[[nodiscard]] int plan_new_node_rename(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *noderange, const char *to, struct err *err);
 /* Sets deployment.lock, which can't be set as an attribute. word: unlocked, locked or autolock. */
-int plan_new_node_lock(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *noderange, const char *word, struct err *err) MUST_CHECK;
+[[nodiscard]] int plan_new_node_lock(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *noderange, const char *word, struct err *err);
 /* The group is changed or created first; then a change of its attribute `nodes` adds or removes the
  * members one by one. The group `everything` has no members of its own and no noderange, and can't
  * be deleted or renamed. */
-int plan_new_group_set(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *group, const struct plan_change *changes, size_t n, struct err *err) MUST_CHECK;
-int plan_new_group_create(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *group, const struct plan_change *changes, size_t n, struct err *err) MUST_CHECK;
+[[nodiscard]] int plan_new_group_set(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *group, const struct plan_change *changes, size_t n,
+	struct err *err);
+[[nodiscard]] int plan_new_group_create(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *group, const struct plan_change *changes, size_t n,
+	struct err *err);
 /* Deleting a missing group succeeds. */
-int plan_new_group_delete(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *group, struct err *err) MUST_CHECK;
-int plan_new_group_rename(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
-	const char *group, const char *to, struct err *err) MUST_CHECK;
+[[nodiscard]] int plan_new_group_delete(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *group, struct err *err);
+[[nodiscard]] int plan_new_group_rename(struct plan **ret, const struct db *db,
+	struct plan_pieces *pieces, const char *group, const char *to, struct err *err);
 /* Makes `member` (a valid name) the manager of all nodes in the noderange that have no manager, or
  * the manager "". -ENOENT: the noderange is invalid or names something that does not exist; there
  * are no other errors for the whole request. members: the names of all members, for evaluating
  * candidates. plan_each_claim() returns the result for each node. A node that is managed by
  * `member` at the end counts as applied, any other as failed. */
-int plan_new_claim(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
+[[nodiscard]] int plan_new_claim(struct plan **ret, const struct db *db, struct plan_pieces *pieces,
 	const char *noderange, const char *member, const char *const *members, size_t n_members,
-	struct err *err) MUST_CHECK;
+	struct err *err);
 /* The same with another member for each node. member is an index into members. */
 struct plan *plan_new_assignment(const char *const *members, size_t n_members);
 void plan_add_assignment(struct plan *plan, const char *node, uint32_t member);

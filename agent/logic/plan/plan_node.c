@@ -410,7 +410,7 @@ static int plan_node_expand(
 	if (rc < 0) {
 		/* for a single name, report what is wrong with the name */
 		if (!strpbrk(text, " \t,-:+[]()@~=<>"))
-			(void)!name_object_check(text, "node", err);
+			(void)name_object_check(text, "node", err);
 		return plan_bad(err);
 	}
 	if (ret->n == 0)

@@ -65,7 +65,7 @@ struct undo_write {
 };
 
 /* Adds the writes of the command, in their order. -E2BIG: there are too many objects. */
-int undo_add(struct undo *undo, const struct undo_write *write) MUST_CHECK;
+[[nodiscard]] int undo_add(struct undo *undo, const struct undo_write *write);
 /* True: a write has replaced a pending profile or an arming. */
 bool undo_has_profiles(const struct undo *undo);
 /* Previews some objects. False: all are checked. The next call may be with another database. */
@@ -78,8 +78,8 @@ struct plan *plan_new_undo(struct undo *undo);
 bool undo_next_rename(
 	const struct undo *undo, size_t *at, const char **ret_from, const char **ret_to);
 /* Plans such a rename. Unlike a command, it may give the group a name that a node has, too. */
-int undo_plan_rename(struct plan **ret, const struct db *db, const char *group, const char *to,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int undo_plan_rename(
+	struct plan **ret, const struct db *db, const char *group, const char *to, struct err *err);
 
 /* These tell of the check, or of the plan once that has run. */
 size_t undo_count(const struct undo *undo, bool node, enum undo_action action);

@@ -91,14 +91,13 @@ const char *channel_unknown_member(const struct channel *channel);
 
 /* Opens a stream to the member. It can be used at once; if the member can't be reached, its `closed` is called with the
  * reason, after CHANNEL_TIMEOUT at the latest. Fails if there is no such member. */
-int channel_open(struct link_stream **ret, struct channel *channel, const char *member,
-	const json *subject, const struct link_stream_ops *ops, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int channel_open(struct link_stream **ret, struct channel *channel,
+	const char *member, const json *subject, const struct link_stream_ops *ops, void *arg,
+	struct err *err);
 
 /* As channel_open(), for a question that is answered with up to max bytes. link_stream_free() cancels it. */
-int channel_ask(struct link_stream **ret, struct channel *channel, const char *member,
-	const json *subject, size_t max, link_answer_fn *done, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int channel_ask(struct link_stream **ret, struct channel *channel, const char *member,
+	const json *subject, size_t max, link_answer_fn *done, void *arg, struct err *err);
 
 enum channel_flag {
 	/* At the address that the host's resolver has for the member's name: the registry may have a former one. */
@@ -109,24 +108,24 @@ enum channel_flag {
 	/* For a forwarder that does not reach the member: through another one, which is the last. */
 	CHANNEL_DETOUR = 4,
 };
-int channel_open_with(struct link_stream **ret, struct channel *channel, const char *member,
-	unsigned flags, const json *subject, const struct link_stream_ops *ops, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int channel_open_with(struct link_stream **ret, struct channel *channel,
+	const char *member, unsigned flags, const json *subject, const struct link_stream_ops *ops,
+	void *arg, struct err *err);
 
 /* True: a TCP connection to the member has been begun, and is not established yet. */
 bool channel_is_connecting(const struct channel *channel, const char *member);
 
 /* As channel_open(), to the member at this address. Its connection is not shared with channel_open(). */
-int channel_dial(struct link_stream **ret, struct channel *channel, const char *address, int port,
-	const json *subject, const struct link_stream_ops *ops, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int channel_dial(struct link_stream **ret, struct channel *channel,
+	const char *address, int port, const json *subject, const struct link_stream_ops *ops,
+	void *arg, struct err *err);
 
 /* Tests a new connection to the member, and closes it again. done is called once, from the loop, unless the channel is freed or
  * the probe cancelled before. hello: the other side's, with "time" (microseconds since 1970) and what channel_announce() has
  * added there; NULL after an error. -ENOKEY: the other member has no current registry, and its last one lacks this member. */
 typedef void channel_probe_fn(int rc, const char *why, const json *hello, void *arg);
-int channel_probe(struct channel *channel, const char *member, channel_probe_fn *done, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int channel_probe(struct channel *channel, const char *member, channel_probe_fn *done,
+	void *arg, struct err *err);
 /* Cancels the probe with this argument, if there is one. */
 void channel_probe_cancel(struct channel *channel, const void *arg);
 /* Sets a field of this member's hello. Takes over the value. */

@@ -17,9 +17,9 @@ struct loop;
 
 /* Takes the stream of the member `from`, whose subject has SERVICE_FORWARD, and adds it to `all`. self: the name of this
  * member, which must outlive the stream. */
-int forward_accept(struct list *all, struct loop *loop, struct channel *channel, const char *self,
-	struct link_stream *stream, const char *from, const json *subject,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int forward_accept(struct list *all, struct loop *loop, struct channel *channel,
+	const char *self, struct link_stream *stream, const char *from, const json *subject,
+	struct err *err);
 /* Call it after the links were freed. */
 void forward_free_all(struct list *all);
 

@@ -202,7 +202,7 @@ static void link_stream_drop_queue(struct link_stream *s)
 }
 
 /* Take a message about the stream. An error is final for the connection. */
-static MUST_CHECK int link_stream_on_data(
+[[nodiscard]] static int link_stream_on_data(
 	struct link_stream *s, const struct message *m, struct err *err)
 {
 	if (s->in.len + s->consumed + m->len > LINK_WINDOW)
@@ -212,12 +212,12 @@ static MUST_CHECK int link_stream_on_data(
 		link_stream_count_consumed(s, m->len);
 		return 0;
 	}
-	(void)!buf_add(&s->in, m->body, m->len); /* its limit is the window */
+	(void)buf_add(&s->in, m->body, m->len); /* its limit is the window */
 	link_stream_wake(s);
 	return 0;
 }
 
-static MUST_CHECK int link_stream_on_credit(
+[[nodiscard]] static int link_stream_on_credit(
 	struct link_stream *s, const struct message *m, struct err *err)
 {
 	uint32_t credit;
@@ -707,7 +707,7 @@ static void link_on_end(struct link *link, const struct message *m)
 	CLEANUP(json_freep) json *facts = NULL;
 
 	if (end)
-		(void)!json_parse(m->body + 1, skipped - 2, &facts, NULL);
+		(void)json_parse(m->body + 1, skipped - 2, &facts, NULL);
 	if (*why && link->ops.refused)
 		link_fail(link, link->ops.refused(facts, why, link->arg), why);
 	else if (*why)

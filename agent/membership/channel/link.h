@@ -85,13 +85,13 @@ unsigned link_streams(const struct link *link);
 bool link_usable(const struct link *link);
 
 /* Opens a stream. subject says what for; it is copied, as is ops. -ENOSPC: too many streams. */
-int link_open(struct link_stream **ret, struct link *link, const json *subject,
-	const struct link_stream_ops *ops, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int link_open(struct link_stream **ret, struct link *link, const json *subject,
+	const struct link_stream_ops *ops, void *arg, struct err *err);
 /* Takes a stream that the other side has opened. */
 void link_stream_take(struct link_stream *stream, const struct link_stream_ops *ops, void *arg);
 /* Queues a copy, of any length. -ENOBUFS: LINK_STREAM_QUEUE bytes are waiting already, and nothing was queued; -EPIPE:
  * the stream has ended. */
-int link_stream_send(struct link_stream *stream, const void *data, size_t len) MUST_CHECK;
+[[nodiscard]] int link_stream_send(struct link_stream *stream, const void *data, size_t len);
 size_t link_stream_queued(const struct link_stream *stream);
 /* While paused, neither `readable` nor `closed` is called for what the other side does, which stops sending when the
  * window is full. */

@@ -66,7 +66,7 @@ char *message_reason(const struct message *message)
 		one = text_char_len(c, len - at);
 		shown = one && text_char_printable(c, one);
 		/* never longer than the body */
-		(void)!buf_add(&text, shown ? c : "?", shown ? one : 1);
+		(void)buf_add(&text, shown ? c : "?", shown ? one : 1);
 	}
 	return buf_take(&text);
 }

@@ -42,13 +42,13 @@ void message_header(char dst[MESSAGE_HEADER], enum message_kind kind, uint32_t s
 
 /* Looks for a message at the beginning of data. 1: *ret is a whole one; the next one begins after MESSAGE_HEADER +
  * ret->len bytes. 0: more bytes are needed. -EPROTO: this is no message; final for the connection. */
-int message_get(const char *data, size_t len, struct message *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int message_get(const char *data, size_t len, struct message *ret, struct err *err);
 
 /* The body of a MESSAGE_CREDIT is four bytes, big endian. */
 #define MESSAGE_CREDIT_LEN 4
 void message_put_credit(char dst[MESSAGE_CREDIT_LEN], uint32_t credit);
 /* -EPROTO: the body is malformed. */
-int message_credit(const struct message *message, uint32_t *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int message_credit(const struct message *message, uint32_t *ret, struct err *err);
 
 /* The reason in the body of a MESSAGE_END as a text that can be shown: at most MESSAGE_REASON_MAX bytes, and '?' for
  * what text_char_printable() refuses. free() it. */

@@ -41,7 +41,7 @@ struct service_request {
 /* The caller frees it. */
 json *subject_new(const char *service, const char *client, bool may_change);
 /* ret: the client as it is to be logged, "uid 0 pid 12 on mgt3". member: who has opened the stream. */
-int subject_client(const json *subject, const char *member, char ret[SUBJECT_CLIENT_MAX],
-	bool *ret_may_change, struct err *err) MUST_CHECK;
+[[nodiscard]] int subject_client(const json *subject, const char *member,
+	char ret[SUBJECT_CLIENT_MAX], bool *ret_may_change, struct err *err);
 
 #endif

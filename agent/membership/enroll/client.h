@@ -65,9 +65,9 @@ typedef void enroll_client_fn(const struct enroll_result *result, void *arg);
 /* Copies the options, except the key. Returns -EINVAL at once for a malformed token ("Invalid token
  * format: …") or server. Otherwise `done` is called exactly once, from the loop, unless the client
  * is freed before. The caller must free the client, and may do so within `done`. */
-int enroll_client_new(struct enroll_client **ret, struct loop *loop,
+[[nodiscard]] int enroll_client_new(struct enroll_client **ret, struct loop *loop,
 	const struct enroll_client_options *options, enroll_client_fn *done, void *arg,
-	struct err *err) MUST_CHECK;
+	struct err *err);
 void enroll_client_free(struct enroll_client *client);
 
 #endif

@@ -45,12 +45,12 @@ struct invitation_entry {
 bool invitation_file_address_valid(const char *address);
 
 /* Appends the file's text to b. The caller must wipe b, because it holds keys. */
-int invitation_file_encode(const struct invitation_entry *entries, size_t count, struct buf *b,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int invitation_file_encode(
+	const struct invitation_entry *entries, size_t count, struct buf *b, struct err *err);
 /* Parses b in place, which destroys its text; the caller must wipe b. -EBADMSG: the error names the
  * invalid line and quotes nothing of it, because it may hold a key. */
-int invitation_file_decode(struct buf *b, struct invitation_entry **ret, size_t *ret_count,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int invitation_file_decode(
+	struct buf *b, struct invitation_entry **ret, size_t *ret_count, struct err *err);
 /* Wipes and frees the entries. */
 void invitation_file_free(struct invitation_entry *entries, size_t count);
 

@@ -76,8 +76,8 @@ const char *invitation_state_name(enum invitation_state state);
 /* A missing file means that there are no invitations. -EACCES: other users can read the file.
  * -EBADMSG: it is damaged, and nothing of it is used; the error names the file and the remedy.
  * Invitations that have expired since are marked in the file at the next change. */
-int invitations_load(struct invitations **ret, struct worker *worker, const char *path, usec_t now,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int invitations_load(struct invitations **ret, struct worker *worker,
+	const char *path, usec_t now, struct err *err);
 /* Wipes the keys. A write under way is completed, but no waiting caller is called. */
 void invitations_free(struct invitations *invitations);
 
@@ -92,7 +92,8 @@ struct invitations_wait {
 
 /* True: wait->done will be called. False: all changes are on disk already, and done is not
  * called. */
-bool invitations_settle(struct invitations *invitations, struct invitations_wait *wait) MUST_CHECK;
+[[nodiscard]] bool invitations_settle(
+	struct invitations *invitations, struct invitations_wait *wait);
 /* Stops waiting: done is not called any more. Has no effect if done was called already or nothing
  * was awaited. */
 void invitations_leave(struct invitations_wait *wait);
@@ -105,20 +106,19 @@ void invitations_hold(struct invitations *invitations, bool hold);
  * pending. -EINVAL: the name is invalid, or the ttl is not between 1 s and 30 days. -EEXIST:
  * another invitation has this identity. Wait with invitations_settle() before the token is given
  * out. */
-int invitations_add(struct invitations *invitations, const char *name, bool voting,
+[[nodiscard]] int invitations_add(struct invitations *invitations, const char *name, bool voting,
 	const unsigned char identity[INVITATION_IDENTITY_LEN],
-	const unsigned char key[INVITATION_KEY_LEN], usec_t now, usec_t ttl,
-	struct err *err) MUST_CHECK;
+	const unsigned char key[INVITATION_KEY_LEN], usec_t now, usec_t ttl, struct err *err);
 
 /* Revokes the pending or redeeming invitation of that name. -ENOENT: there is none. -EALREADY: it
  * was used before; its key is removed all the same. */
-int invitations_revoke(
-	struct invitations *invitations, const char *name, usec_t now, struct err *err) MUST_CHECK;
+[[nodiscard]] int invitations_revoke(
+	struct invitations *invitations, const char *name, usec_t now, struct err *err);
 
 /* Returns the pre-shared key of an invitation. -ENOENT: it is unknown, has ended, or is expired at
  * `now`. */
-int invitations_key(struct invitations *invitations, const void *identity, size_t len, usec_t now,
-	unsigned char ret_key[INVITATION_KEY_LEN]) MUST_CHECK;
+[[nodiscard]] int invitations_key(struct invitations *invitations, const void *identity, size_t len,
+	usec_t now, unsigned char ret_key[INVITATION_KEY_LEN]);
 /* Returns the invitation with that identity, in any state. False: there is none. */
 bool invitations_find(struct invitations *invitations, const void *identity, size_t len, usec_t now,
 	struct invitation *ret);
@@ -132,9 +132,9 @@ int invitations_why_not(struct invitations *invitations, const void *identity, s
  * bound by this call. 1: bound to this key by an earlier attempt that was not completed. 2: used by
  * this key before. -EALREADY: another key was first; the error says from where and when. Other
  * errors: as invitations_why_not(). */
-int invitations_claim(struct invitations *invitations,
+[[nodiscard]] int invitations_claim(struct invitations *invitations,
 	const unsigned char identity[INVITATION_IDENTITY_LEN], const char *redeemer,
-	const char *address, usec_t now, struct err *err) MUST_CHECK;
+	const char *address, usec_t now, struct err *err);
 /* The registration certainly did not take place: redeeming -> pending. Has no effect in other
  * states. */
 void invitations_release(struct invitations *invitations,
@@ -143,9 +143,8 @@ void invitations_release(struct invitations *invitations,
  * invitations_claim(). Wait with invitations_settle() before the joiner is answered. -EKEYREVOKED:
  * it was revoked or replaced in the meantime, and the joiner must get this error instead of the
  * bundle. */
-int invitations_mark_used(struct invitations *invitations,
-	const unsigned char identity[INVITATION_IDENTITY_LEN], usec_t now,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int invitations_mark_used(struct invitations *invitations,
+	const unsigned char identity[INVITATION_IDENTITY_LEN], usec_t now, struct err *err);
 
 /* Ends expired invitations and removes those that ended a week ago. Call it regularly; it writes
  * the file only if something changed. */

@@ -79,17 +79,17 @@ struct enroll_answer {
 /* Both encoders append to b and fail only with -EMSGSIZE. In an answer's text unprintable
  * characters become '?', and a text that is too long is cut. `version` is always that of this
  * agent. */
-int enroll_request_encode(const struct enroll_request *request, struct buf *b) MUST_CHECK;
-int enroll_answer_encode(
-	const struct enroll_answer *answer, const char *version, struct buf *b) MUST_CHECK;
+[[nodiscard]] int enroll_request_encode(const struct enroll_request *request, struct buf *b);
+[[nodiscard]] int enroll_answer_encode(
+	const struct enroll_answer *answer, const char *version, struct buf *b);
 
 /* -EPROTONOSUPPORT: another format; the error names both formats and versions. -EBADMSG: invalid in
  * any other way; the error quotes nothing of the message. After an error there is nothing to
  * free. */
-int enroll_request_decode(const char *text, size_t len, const char *version,
-	struct enroll_request *ret, struct err *err) MUST_CHECK;
-int enroll_answer_decode(const char *text, size_t len, const char *version,
-	struct enroll_answer *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int enroll_request_decode(const char *text, size_t len, const char *version,
+	struct enroll_request *ret, struct err *err);
+[[nodiscard]] int enroll_answer_decode(const char *text, size_t len, const char *version,
+	struct enroll_answer *ret, struct err *err);
 
 void enroll_request_done(struct enroll_request *request);
 void enroll_answer_done(struct enroll_answer *answer);

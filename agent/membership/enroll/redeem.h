@@ -46,9 +46,9 @@ void redeems_done(struct redeems *all);
  * answered, perhaps within this call. -EACCES: the token is not valid for this request. -EBADMSG:
  * the request is invalid.
  */
-int redeem_ask(struct redeems *all, const unsigned char identity[INVITATION_IDENTITY_LEN],
-	struct enroll_request *request, const char *peer, const char *reached,
-	struct redeem_waiter *waiter, struct err *err) MUST_CHECK;
+[[nodiscard]] int redeem_ask(struct redeems *all,
+	const unsigned char identity[INVITATION_IDENTITY_LEN], struct enroll_request *request,
+	const char *peer, const char *reached, struct redeem_waiter *waiter, struct err *err);
 /* The waiter does not want an answer any more; the redeem goes on. */
 void redeem_leave(struct redeem_waiter *waiter);
 

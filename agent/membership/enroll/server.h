@@ -93,13 +93,13 @@ struct enroll_server_stats {
 
 /* Copies the options and ops. The invitations still belong to the caller and must outlive the
  * server. */
-int enroll_server_new(struct enroll_server **ret, struct loop *loop,
+[[nodiscard]] int enroll_server_new(struct enroll_server **ret, struct loop *loop,
 	struct invitations *invitations, const struct enroll_server_options *options,
-	const struct enroll_server_ops *ops, void *arg, struct err *err) MUST_CHECK;
+	const struct enroll_server_ops *ops, void *arg, struct err *err);
 void enroll_server_free(struct enroll_server *server);
 /* Uses a renewed certificate for new connections; existing ones keep the old one. */
-int enroll_server_set_certificate(struct enroll_server *server, const char *certificate,
-	const char *key, struct err *err) MUST_CHECK;
+[[nodiscard]] int enroll_server_set_certificate(
+	struct enroll_server *server, const char *certificate, const char *key, struct err *err);
 void enroll_server_stats(const struct enroll_server *server, struct enroll_server_stats *ret);
 
 /* The member is registered: marks the invitation as used and, when that is on disk, sends the

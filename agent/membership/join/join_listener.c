@@ -146,7 +146,7 @@ static char *etcd_addresses(const struct admission *a)
 		}
 	}
 	if (!has_own)
-		(void)!buf_str(&b, buf_cstr(&others));
+		(void)buf_str(&b, buf_cstr(&others));
 	address_list_done(&own);
 	return buf_take(&b);
 }
@@ -220,7 +220,7 @@ static void join_etcd_on_open(int rc, const char *why, void *arg)
 }
 
 /* -EADDRNOTAVAIL: the etcd of the joiner could not listen at the address. */
-static int MUST_CHECK join_etcd_check_address(
+[[nodiscard]] static int join_etcd_check_address(
 	const struct enroll_redeem *redeem, const char *address, struct err *err)
 {
 	if (!redeem->request->etcd->foreign_address)

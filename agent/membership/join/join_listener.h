@@ -40,14 +40,14 @@ struct join_listener_config {
 
 /* Loads the invitation store; fails if it can't be read. Does not listen yet: call join_listener_start(). Copies
  * config. */
-int join_listener_new(struct join_listener **ret, const struct join_listener_config *config,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int join_listener_new(
+	struct join_listener **ret, const struct join_listener_config *config, struct err *err);
 void join_listener_free(struct join_listener *listener);
 /* Listens, and logs a failure. A server that is alone (bundle.alone) leaves the port to a standalone confluent until its first
  * invitation. Without such a confluent it listens, too: if it was put back from an image, only a call from its members tells it so. */
 void join_listener_start(struct join_listener *listener);
 /* Listens on member.port, if it does not yet. After an error it is tried again now and then. */
-int join_listener_open(struct join_listener *listener, struct err *err) MUST_CHECK;
+[[nodiscard]] int join_listener_open(struct join_listener *listener, struct err *err);
 struct invitations *join_listener_invitations(struct join_listener *listener);
 /* hold true: call it before the file of the invitation store is moved away; nothing is written to it then. false: the
  * file stays after all. NULL is fine. */

@@ -39,8 +39,8 @@ struct cluster_identity_config {
 	void *arg;
 };
 
-int cluster_identity_new(struct cluster_identity **ret,
-	const struct cluster_identity_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int cluster_identity_new(struct cluster_identity **ret,
+	const struct cluster_identity_config *config, struct err *err);
 /* Free the etcd client first. NULL is fine. */
 void cluster_identity_free(struct cluster_identity *cluster);
 /* The cluster that the client must insist on, with its last known revision and raft term; all 0

@@ -16,8 +16,8 @@ struct identity;
 
 /* client: the member's, which knows which endpoints work; NULL: there is none. json_wipe() *ret.
  * -ENOENT: this server has no database. */
-int etcd_access(json **ret, const struct conf *conf, const struct identity *id,
-	const struct etcd *client, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_access(json **ret, const struct conf *conf, const struct identity *id,
+	const struct etcd *client, struct err *err);
 /* If etcd serves gRPC on other ports than its gateway, replaces the endpoints by those, or else adds a note that names them. */
 void etcd_access_use_grpc(json *access, const struct etcd_health *health);
 /* etcd_access() from this server's files, on standard output. Returns the exit status. */

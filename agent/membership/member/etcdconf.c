@@ -226,7 +226,7 @@ void etcdconf_sweep(const struct conf *conf)
 
 		/* a file that can't be removed does no harm: only root can read the folder */
 		if (!is_configured(conf, path))
-			(void)!file_remove_unsynced(path, NULL);
+			(void)file_remove_unsynced(path, NULL);
 	}
 }
 

@@ -31,8 +31,8 @@ struct etcdconf {
 /* bundle: NULL for a standalone server. The bundle's certificates and key become files in memory,
  * because libcurl reads files: these need no disk space and disappear with the etcdconf. For the
  * collective's own etcd the certificate is made here, for the identity. */
-int etcdconf_make(struct etcdconf **ret, const struct conf *conf, const struct bundle *bundle,
-	const struct identity *id, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcdconf_make(struct etcdconf **ret, const struct conf *conf,
+	const struct bundle *bundle, const struct identity *id, struct err *err);
 /* Replaces the endpoints, and keeps the credentials. */
 void etcdconf_take_endpoints(
 	struct etcdconf *ec, const struct conf *conf, const struct bundle *bundle);
@@ -42,18 +42,18 @@ struct etcd_config etcdconf_client(const struct etcdconf *ec);
 /* What is configured and has no effect, because the members run etcd themselves; NULL: nothing. */
 const char *etcdconf_trouble(const struct conf *conf, const struct bundle *bundle);
 /* Reads the first line of etcd.password_file; secret_free() *ret. Any thread may call it. */
-int etcdconf_read_password(const char *path, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcdconf_read_password(const char *path, char **ret, struct err *err);
 /* Wipes the secrets. NULL is fine. */
 void etcdconf_free(struct etcdconf *ec);
 /* Removes the certificate and key files that version 0.1 wrote to the state folder. */
 void etcdconf_sweep(const struct conf *conf);
 /* Copies the etcd settings of conf into the bundle, with the contents of the files that they
  * name. */
-int etcdconf_fill_bundle(
-	struct bundle *bundle, const struct conf *conf, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcdconf_fill_bundle(
+	struct bundle *bundle, const struct conf *conf, struct err *err);
 /* -EADDRNOTAVAIL: an endpoint is a loopback address, which no other host can reach, and conf does
  * not allow that. */
-int etcdconf_check_reachable(const struct conf *conf, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcdconf_check_reachable(const struct conf *conf, struct err *err);
 
 DEFINE_CLEANUP(struct etcdconf *, etcdconf_free)
 

@@ -33,23 +33,22 @@ static void write_firewalld(const struct opening *o, struct buf *b)
 {
 	const char *family = o->ipv6 ? "ipv6" : "ipv4";
 
-	(void)!buf_str(b, "firewall-cmd --permanent");
+	(void)buf_str(b, "firewall-cmd --permanent");
 	if (o->public_port)
-		(void)!buf_printf(
+		(void)buf_printf(
 			b, " --add-port=%d/tcp && firewall-cmd --permanent", o->public_port);
 	if (text_eq(o->ports, SERVICE_PORTS))
-		(void)!buf_printf(
-			b, RICH_RULE "service name=collective accept'", family, o->member);
+		(void)buf_printf(b, RICH_RULE "service name=collective accept'", family, o->member);
 	else
-		(void)!buf_printf(b, RICH_RULE "port port='{%s}' protocol=tcp accept'", family,
+		(void)buf_printf(b, RICH_RULE "port port='{%s}' protocol=tcp accept'", family,
 			o->member, o->ports);
 }
 
 static void write_ufw(const struct opening *o, struct buf *b)
 {
 	if (o->public_port)
-		(void)!buf_printf(b, "ufw allow %d/tcp && ", o->public_port);
-	(void)!buf_printf(b, "ufw allow proto tcp from %s to any port %s", o->member, o->ports);
+		(void)buf_printf(b, "ufw allow %d/tcp && ", o->public_port);
+	(void)buf_printf(b, "ufw allow proto tcp from %s to any port %s", o->member, o->ports);
 }
 
 /* nft prints the rules only if they were accepted, in the form that the file for the next boot needs. Each gets
@@ -57,8 +56,8 @@ static void write_ufw(const struct opening *o, struct buf *b)
 static void write_nftables(const struct opening *o, struct buf *b)
 {
 	if (o->public_port)
-		(void)!buf_printf(b, NFT_RULE "tcp dport %d accept'%s && ", o->public_port, o->end);
-	(void)!buf_printf(b, NFT_RULE "%s saddr %s tcp dport {%s} accept'", o->ipv6 ? "ip6" : "ip",
+		(void)buf_printf(b, NFT_RULE "tcp dport %d accept'%s && ", o->public_port, o->end);
+	(void)buf_printf(b, NFT_RULE "%s saddr %s tcp dport {%s} accept'", o->ipv6 ? "ip6" : "ip",
 		o->member, o->ports);
 }
 
@@ -126,6 +125,6 @@ char *firewall_command(
 		i++;
 	opening.end = firewalls[i].end;
 	firewalls[i].write(&opening, &b);
-	(void)!buf_str(&b, firewalls[i].end);
+	(void)buf_str(&b, firewalls[i].end);
 	return buf_take(&b);
 }

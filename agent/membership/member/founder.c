@@ -448,7 +448,7 @@ static void founding_on_made(int rc, const char *why, void *arg)
 
 /* Fails at once, without an answer, when an endpoint of etcd is a loopback address or a file
  * can't be read. */
-static int MUST_CHECK founding_begin(struct founder *founder, struct err *err)
+[[nodiscard]] static int founding_begin(struct founder *founder, struct err *err)
 {
 	const struct conf *conf = founder->config.rt->conf;
 	const struct identity *id = founder->config.rt->identity;

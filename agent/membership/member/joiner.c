@@ -166,7 +166,7 @@ static int run_installation(void *data, struct err *err)
 
 	/* without this file a repeated join only takes longer */
 	if (rc == 0 && in->joined)
-		(void)!file_replace(in->joined_path, in->joined, strlen(in->joined), 0600, NULL);
+		(void)file_replace(in->joined_path, in->joined, strlen(in->joined), 0600, NULL);
 	return rc;
 }
 

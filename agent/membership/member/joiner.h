@@ -44,8 +44,8 @@ struct joiner_result {
 typedef void joiner_done_fn(const struct joiner_result *result, void *arg);
 
 /* Returns the name that the token is for. Fails if it is malformed or names another server than member.name. */
-int joiner_check_token(const struct conf *conf, const char *text, char ret_name[NAME_MAX_LEN + 1],
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int joiner_check_token(const struct conf *conf, const char *text,
+	char ret_name[NAME_MAX_LEN + 1], struct err *err);
 /* True: text is the token or the server with which this server has joined its present collective. False also if that
  * is not known, because the state folder was removed, or the join was one of release 0.3.0. */
 bool joiner_has_used(const struct conf *conf, const struct identity *identity, const char *text);
@@ -53,8 +53,8 @@ bool joiner_has_used(const struct conf *conf, const struct identity *identity, c
 /* Fails at once as joiner_check_token() does. Otherwise
  * done is called once, from the loop. With rc 0 the files are installed, and the caller must load
  * the identity again. */
-int joiner_new(struct joiner **ret, const struct joiner_config *config, joiner_done_fn *done,
-	void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int joiner_new(struct joiner **ret, const struct joiner_config *config,
+	joiner_done_fn *done, void *arg, struct err *err);
 /* Ends the join; done is not called any more. An installation that has begun is completed all the
  * same. NULL is fine. */
 void joiner_free(struct joiner *j);

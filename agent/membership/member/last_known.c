@@ -152,7 +152,7 @@ static void take_order(const struct store_kv *kv, void *arg)
 	int rc;
 
 	if (key_is_text(kv) && !text_starts(kv->key, KEY_OUTAGES))
-		(void)!orders_key(arg, kv->key, &whole, false, &rc, &err);
+		(void)orders_key(arg, kv->key, &whole, false, &rc, &err);
 }
 
 struct orders *last_known_orders(const struct replica *replica)
@@ -170,7 +170,7 @@ static void take_entry(const struct store_kv *kv, void *arg)
 	int rc;
 
 	if (key_is_text(kv))
-		(void)!history_key(
+		(void)history_key(
 			arg, kv->key, &whole, false, clock_boot(), clock_wall(), &rc, &err);
 }
 

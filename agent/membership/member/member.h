@@ -44,7 +44,8 @@ struct member_config {
 	void *arg;
 };
 
-int member_new(struct member **ret, const struct member_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int member_new(
+	struct member **ret, const struct member_config *config, struct err *err);
 /* This server has just founded the collective, so etcd is known to work. For some seconds a failed call does not end
  * member_starting(), and the command that has founded it goes on waiting. */
 void member_founded(struct member *m);
@@ -60,9 +61,10 @@ void member_abstain(struct member *m);
 bool member_announce(struct member *m, const char *address);
 /* Uses the endpoints and keys that the identity's bundle has now. Calls under way go on; later ones open new connections,
  * with a new certificate. */
-int member_reconfigure(struct member *m, const struct conf *conf, struct err *err) MUST_CHECK;
+[[nodiscard]] int member_reconfigure(struct member *m, const struct conf *conf, struct err *err);
 /* Uses the endpoints that the identity's bundle has now, and keeps the certificate and the connections. */
-int member_update_endpoints(struct member *m, const struct conf *conf, struct err *err) MUST_CHECK;
+[[nodiscard]] int member_update_endpoints(
+	struct member *m, const struct conf *conf, struct err *err);
 
 const char *member_name(const struct member *m);
 const char *member_prefix(const struct member *m);
@@ -104,7 +106,7 @@ const char *member_trouble(struct member *m);
 /* True when an endpoint belongs to another cluster than the one that this member follows. */
 bool member_foreign(const struct member *m);
 /* Resigns leadership, so that another member takes it. -EPERM when this member does not lead. */
-int member_resign(struct member *m, struct err *err) MUST_CHECK;
+[[nodiscard]] int member_resign(struct member *m, struct err *err);
 
 /* How long ago the snapshot was last known to be current: 0 while it is, USEC_NEVER before the
  * first answer of etcd. */

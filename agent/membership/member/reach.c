@@ -246,7 +246,7 @@ int reach_inviter_port(const char *server)
 	CLEANUP(freep) char *host = NULL;
 	int port = ENROLL_PORT;
 
-	(void)!text_host_port(server, &host, &port);
+	(void)text_host_port(server, &host, &port);
 	return port;
 }
 

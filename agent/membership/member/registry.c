@@ -284,7 +284,7 @@ static int registry_check_key(
 			job->record.name, twin.name);
 	if (!entry->n_kvs)
 		return 0;
-	(void)!etcd_revoked_decode(&revoked, entry->kvs->value, entry->kvs->value_len, NULL);
+	(void)etcd_revoked_decode(&revoked, entry->kvs->value, entry->kvs->value_len, NULL);
 	return err_set(err, -ENOTUNIQ, "%s has the privkey.pem of the deleted member %s",
 		job->record.name, revoked.name);
 }

@@ -48,9 +48,9 @@ void registry_cancel(struct registry_job *job);
 /* These set err and return the negative errno. */
 int registry_unknown(struct err *err, const char *name);
 /* 0 when this member may write to etcd now; else the error says why not. */
-int registry_may_write(const struct member *member, struct err *err) MUST_CHECK;
+[[nodiscard]] int registry_may_write(const struct member *member, struct err *err);
 int registry_no_quorum(struct err *err);
 /* -ENOSPC when no member has this name yet and the collective has its maximum number of members. */
-int registry_room(const struct roster *roster, const char *name, struct err *err) MUST_CHECK;
+[[nodiscard]] int registry_room(const struct roster *roster, const char *name, struct err *err);
 
 #endif

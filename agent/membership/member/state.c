@@ -89,7 +89,7 @@ static void drop_copied_lease(const struct state *state)
 	snprintf(is, sizeof(is), "%020ju %020ju\n", (uintmax_t)folder.st_dev,
 		(uintmax_t)folder.st_ino);
 	if (pread(state->file_lock, was, sizeof(was) - 1, 0) > 0 && !text_eq(was, is))
-		(void)!file_remove_unsynced(state->lease.path, NULL);
+		(void)file_remove_unsynced(state->lease.path, NULL);
 	(void)!pwrite(state->file_lock, is, strlen(is), 0);
 }
 
@@ -260,7 +260,7 @@ void state_mirror_lease(struct state *state, const char *socket)
 	CLEANUP(buf_done) struct buf b = BUF_INIT(STATE_MAX);
 	struct stat st = {0}, own;
 
-	(void)!stat("/proc/self/ns/net", &st);
+	(void)stat("/proc/self/ns/net", &st);
 	state->mirror = (struct state_file){.what = "the lease",
 		.path = xasprintf("%s.lease-%ju", socket, (uintmax_t)st.st_ino)};
 	CLEANUP(closep)
@@ -269,9 +269,9 @@ void state_mirror_lease(struct state *state, const char *socket)
 	if (fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
 		(stat(state->lease.path, &own) < 0 || own.st_mtime < st.st_mtime) &&
 		file_read_fd(fd, state->mirror.path, &b, NULL) == 0)
-		(void)!write_now(state->lease.path, buf_cstr(&b), false, NULL);
+		(void)write_now(state->lease.path, buf_cstr(&b), false, NULL);
 	else if (state_load(&state->lease, &b) == 0)
-		(void)!write_now(state->mirror.path, b.data, false, NULL);
+		(void)write_now(state->mirror.path, b.data, false, NULL);
 }
 
 void state_write_beside(struct state *state, struct loop *loop, struct worker *worker)
@@ -330,7 +330,7 @@ int state_save_lease(struct state *state, const char *collective_id, const char 
 		text = xasprintf("%s %s %s %" PRId64 " %" PRId64 "\n", state->boot_id,
 			collective_id, name, lease->id, lease->ttl);
 	if (state->mirror.path)
-		(void)!state_save(state, &state->mirror, text, NULL);
+		(void)state_save(state, &state->mirror, text, NULL);
 	return state_save(state, &state->lease, text, err);
 }
 

@@ -33,7 +33,7 @@ struct state_etcd {
 };
 
 /* Creates the folder if it is missing, and locks it. -EALREADY: another agent holds the lock. */
-int state_open(struct state **ret, const char *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] int state_open(struct state **ret, const char *folder, struct err *err);
 void state_close(struct state *state);
 /* Keeps the lease beside this socket, too, and takes it from there if the folder has none: the folder may have been
  * removed or changed. Call it before state_write_beside(). */
@@ -46,27 +46,27 @@ void state_write_directly(struct state *state);
 
 /* coord_has_old_leases() held at the last save, so the next run of the agent has to assume it, too. */
 bool state_old_leases(const struct state *state);
-int state_save_old_leases(struct state *state, bool old, struct err *err) MUST_CHECK;
+[[nodiscard]] int state_save_old_leases(struct state *state, bool old, struct err *err);
 
 /* The lease saved for this member, collective and boot; id 0: none. */
 struct state_lease state_lease(
 	const struct state *state, const char *collective_id, const char *name);
 /* lease->id 0 removes the file. */
-int state_save_lease(struct state *state, const char *collective_id, const char *name,
-	const struct state_lease *lease, struct err *err) MUST_CHECK;
+[[nodiscard]] int state_save_lease(struct state *state, const char *collective_id, const char *name,
+	const struct state_lease *lease, struct err *err);
 
 /* *ret is all 0 if nothing is saved for this collective. -EBADMSG: the file exists, but what it had is lost. */
-int state_etcd(const struct state *state, const char *collective_id, struct state_etcd *ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int state_etcd(const struct state *state, const char *collective_id,
+	struct state_etcd *ret, struct err *err);
 /* etcd NULL removes the file. */
-int state_save_etcd(struct state *state, const char *collective_id, const struct state_etcd *etcd,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int state_save_etcd(struct state *state, const char *collective_id,
+	const struct state_etcd *etcd, struct err *err);
 
 /* Why the member is on hold (member/member.h), or NULL; the caller frees the text. A damaged file is a hold,
  * too. Saving NULL ends the hold. */
 char *state_hold(const struct state *state, const char *collective_id);
-int state_save_hold(struct state *state, const char *collective_id, const char *why,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int state_save_hold(
+	struct state *state, const char *collective_id, const char *why, struct err *err);
 
 /* The kernel's id of this boot: 36 characters. */
 const char *state_boot_id(const struct state *state);

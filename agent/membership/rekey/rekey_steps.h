@@ -20,14 +20,14 @@ struct etcd_txn;
 bool rekey_lead_fence(const struct rekey_env *env, struct etcd_txn *txn);
 
 /* -ENOENT: nothing is left to do in this step. -EACCES: this member may not do it now. */
-int rekey_step_txn(const struct rekey_env *env, enum rekey_step step, struct etcd_txn **ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int rekey_step_txn(
+	const struct rekey_env *env, enum rekey_step step, struct etcd_txn **ret, struct err *err);
 
 /* Begins the change to a new key: writes rekey/state, and the key wrapped for this member and for
  * the leader, which wrap it for the others later. -EBUSY: a change is under way. -EACCES: this
  * member may not write. -ENOKEY: the public key of a member is unknown; the error names it. */
-int rekey_begin_txn(const struct rekey_env *env, const unsigned char key[KDF_KEY_LEN],
-	struct etcd_txn **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int rekey_begin_txn(const struct rekey_env *env, const unsigned char key[KDF_KEY_LEN],
+	struct etcd_txn **ret, struct err *err);
 
 /* Adds the deletion of records that no member needs any more, at most max, and returns their
  * number. txn NULL: only counts them. */

@@ -10,6 +10,6 @@
 #include "base/buf.h"
 
 /* Appends initramfs/site.cpio to the buffer. */
-int boot_image_read_archive(int fd, struct buf *archive) MUST_CHECK;
+[[nodiscard]] int boot_image_read_archive(int fd, struct buf *archive);
 
 #endif

@@ -64,13 +64,13 @@ bool check_shared_files_hang(const struct check *check);
 /* The report is valid during the call. */
 typedef void check_answer_fn(const json *report, void *arg);
 /* done is called once, from the loop, a second after the question's time at the latest; the answer is gone then. */
-int check_answer(struct check_answer **ret, struct check *check, const json *question,
-	check_answer_fn *done, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int check_answer(struct check_answer **ret, struct check *check, const json *question,
+	check_answer_fn *done, void *arg, struct err *err);
 /* done is not called any more. NULL is fine. */
 void check_answer_cancel(struct check_answer *answer);
 /* Takes the question of another member; as channel_ops.open. */
-int check_accept(struct check *check, struct link_stream *stream, const json *subject,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int check_accept(
+	struct check *check, struct link_stream *stream, const json *subject, struct err *err);
 
 /* For each row that a member's report decides, stores its detail, or NULL. deploys: the site does. The details are valid
  * as long as the report. */

@@ -169,7 +169,7 @@ static void web_on_done(const struct http_response *response, void *arg)
 	struct web *w = r->web;
 
 	if (response->status && response->n_certificates && !w->certificate)
-		(void)!cert_parse(&w->certificate, response->certificates[0], NULL);
+		(void)cert_parse(&w->certificate, response->certificates[0], NULL);
 	if (response->status)
 		web_judge(r, response);
 	else if (response->rc == -EPROTO && floating_has(&w->floating, r->address))

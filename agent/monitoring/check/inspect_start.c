@@ -138,7 +138,7 @@ static uint64_t start_stamp(const struct inspection *in, uid_t uid, bool with_ca
 /* ---- the script ---- */
 
 /* Without CAP_KILL nobody could end a process of another user, so it ends itself. The alarm outlasts execve(). */
-static NORETURN void child_run(
+[[noreturn]] static void child_run(
 	const char *const *argv, const struct passwd *user, int output, unsigned seconds)
 {
 	static const char *const environment[] = {
@@ -173,7 +173,7 @@ static int script_run(const struct inspection *in, const char *const python[stat
 	if (pid == 0)
 		child_run(argv, user, ends[1], (unsigned)(left / USEC_PER_SEC) + 1);
 	close(ends[1]);
-	(void)!file_read_fd(ends[0], argv[0], output, NULL);
+	(void)file_read_fd(ends[0], argv[0], output, NULL);
 	close(ends[0]);
 	if (pid < 0 || waitpid(pid, &status, 0) < 0)
 		return -ECHILD;

@@ -44,7 +44,7 @@ static void question_on_answer(int rc, const char *why UNUSED, const struct buf 
 	CLEANUP(json_freep) json *report = NULL;
 
 	if (rc == 0)
-		(void)!json_parse(buf_cstr(answer), answer->len, &report, NULL);
+		(void)json_parse(buf_cstr(answer), answer->len, &report, NULL);
 	question_on_report(report, arg);
 }
 

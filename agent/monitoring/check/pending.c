@@ -98,9 +98,7 @@ static char *visit_address(struct visit *v, const char *name, const struct db_va
 {
 	if (!attribute_identifies_node(name) || !*visit_text(v, value))
 		return NULL;
-	for (size_t i = 0; i < v->text.len; i++)
-		v->text.data[i] = text_lower(v->text.data[i]);
-	return v->text.data;
+	return text_lower_all(v->text.data, v->text.len);
 }
 
 static bool visit_on_own_address(const char *name, const struct db_value *value, void *arg)

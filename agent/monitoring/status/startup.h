@@ -28,7 +28,7 @@ struct startup {
 	enum startup_subject subject;
 };
 
-int startup_run(struct startup *s, struct err *err) MUST_CHECK;
+[[nodiscard]] int startup_run(struct startup *s, struct err *err);
 /* Frees the results. */
 void startup_done(struct startup *s);
 

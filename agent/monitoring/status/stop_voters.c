@@ -46,7 +46,7 @@ static const struct roster_member *find_external_host(
 	struct url url;
 
 	/* Without a URL the host is empty, and the name alone decides. */
-	(void)!url_parse(&url, listed->client);
+	(void)url_parse(&url, listed->client);
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
 		if (is_same_host(all[i]->name, listed->name) ||
 			is_same_host(all[i]->name, url.host))

@@ -21,8 +21,8 @@ struct server_circumstances stop_voters_circumstances(
 void stop_voters_gather(const struct runtime *rt, const struct member_parts *parts,
 	const char *const *names, size_t n, struct stopping_etcd *ret);
 /* -EBUSY: it is known that quorum would be lost without these members. */
-int stop_voters_check(const struct runtime *rt, const struct member_parts *parts,
-	const char *const *names, size_t n, struct err *err) MUST_CHECK;
+[[nodiscard]] int stop_voters_check(const struct runtime *rt, const struct member_parts *parts,
+	const char *const *names, size_t n, struct err *err);
 /* What this agent knows about a member. name is not copied. */
 struct stopping_member stop_voters_member(
 	const struct runtime *rt, const struct member_parts *parts, const char *name);

@@ -27,6 +27,6 @@ struct metrics_facts {
 };
 
 /* -EMSGSIZE: out is full. */
-int metrics_print(const struct metrics_facts *facts, struct buf *out) MUST_CHECK;
+[[nodiscard]] int metrics_print(const struct metrics_facts *facts, struct buf *out);
 
 #endif

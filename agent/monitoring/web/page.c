@@ -8,11 +8,17 @@
 #include "base/mem.h"
 #include "trust/kdf.h"
 
+static const unsigned char page_bytes[] = {
+#embed "page.html" suffix(, 0)
+};
+
+const char *const web_page_html = (const char *)page_bytes;
+
 /* The SHA-256 of what stands between two tags, in base64; new. */
 static char *page_hash(const char *open, const char *close)
 {
-	const char *begin = strstr((const char *)web_page_html, open);
-	const char *end = strstr((const char *)web_page_html, close);
+	const char *begin = strstr(web_page_html, open);
+	const char *end = strstr(web_page_html, close);
 	unsigned char hash[KDF_SHA256_LEN / 2];
 	char hex[KDF_SHA256_LEN + 1];
 

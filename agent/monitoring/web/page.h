@@ -4,7 +4,7 @@
 #ifndef WEB_PAGE_H
 #define WEB_PAGE_H
 
-extern const unsigned char web_page_html[]; /* ends with a NUL */
+extern const char *const web_page_html;
 
 /* The page's Content-Security-Policy, new: a browser applies only this style sheet, runs only this script, and
  * connects only to the page's own server. */

@@ -174,7 +174,7 @@ static int answer_page(const struct web *web, struct httpd_answer *answer)
 {
 	answer->type = "text/html; charset=utf-8";
 	answer->policy = web->policy;
-	return buf_str(&answer->body, (const char *)web_page_html);
+	return buf_str(&answer->body, web_page_html);
 }
 
 static void set_public(json *object, const char *name, const char *public_text)

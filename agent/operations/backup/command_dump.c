@@ -121,7 +121,7 @@ struct dump {
 
 /* ---- arguments ---- */
 
-static int MUST_CHECK dump_options_parse(
+[[nodiscard]] static int dump_options_parse(
 	const json *message, struct dump_options *ret, struct err *err)
 {
 	int rc = json_bool_or(message, "redact", false, &ret->redact, err);
@@ -231,7 +231,7 @@ static int convert_secret(const struct dump *dump, const char *key, json *item, 
 }
 
 /* Replaces *entry, which is that of a node or group (backup/dump_entry.h). On an error it stays. */
-static int MUST_CHECK dump_confluent_convert(
+[[nodiscard]] static int dump_confluent_convert(
 	const struct dump *dump, bool node, const char *name, json **entry, struct err *err)
 {
 	CLEANUP(json_freep) json *converted = json_new_object();

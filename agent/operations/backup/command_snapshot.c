@@ -113,7 +113,7 @@ static void snapshot_survey_on_files(int rc, const char *why, const json *files,
 		if (json_str(it, "name", &name, NULL) < 0 || json_i64(it, "size", &size, NULL) < 0)
 			continue;
 		snapshot_survey_add(s, q->member, name, size);
-		(void)!json_i64(it, "nodes", &s->files[s->n_files - 1].nodes, NULL);
+		(void)json_i64(it, "nodes", &s->files[s->n_files - 1].nodes, NULL);
 		s->files[s->n_files - 1].damaged = json_at(it, "damaged") != NULL;
 		s->files[s->n_files - 1].foreign = collective && !text_eq(collective, own);
 	}

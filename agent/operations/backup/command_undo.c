@@ -159,7 +159,7 @@ static char *undo_status(const struct undoing *u)
 
 		for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
 			if (counts[i].n)
-				(void)!buf_printf(&text, "%s%zu %s%s %s", text.len ? ", " : "",
+				(void)buf_printf(&text, "%s%zu %s%s %s", text.len ? ", " : "",
 					counts[i].n, counts[i].noun,
 					counts[i].n == 1 ? " is" : "s are", results[action]);
 		}
@@ -385,7 +385,7 @@ static void undo_on_change(const char *kind, const char *name, const char *chang
 	if (!u->dry_run) {
 		restore_summary_add_change(u->summary, kind, name, change);
 		if (list)
-			(void)!noderange_list_add(list, name, strlen(name), &number);
+			(void)noderange_list_add(list, name, strlen(name), &number);
 		return;
 	}
 	if (!u->changes)

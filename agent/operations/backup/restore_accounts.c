@@ -181,7 +181,7 @@ static void add_present_attributes(
 	const json *it;
 	int64_t revision;
 
-	(void)!accounts_get(r->accounts, kind, name, &here, &revision, NULL);
+	(void)accounts_get(r->accounts, kind, name, &here, &revision, NULL);
 	json_foreach (it, here) {
 		if (!text_eq(json_name(it), "role") && !text_eq(json_name(it), ACCOUNT_HASH) &&
 			!json_get(attributes, json_name(it)))

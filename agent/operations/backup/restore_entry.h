@@ -52,8 +52,8 @@ struct restore_reader {
 void restore_entry_read(struct restore_reader *reader, bool node, const char *name,
 	const json *entry, bool continued);
 /* Decrypts a "cryptvalue" that was sealed for this key. The caller wipes and frees *ret. */
-int restore_entry_open(const struct restore_reader *reader, const char *key, const char *text,
-	char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_entry_open(const struct restore_reader *reader, const char *key,
+	const char *text, char **ret, size_t *ret_len, struct err *err);
 /* Call it after the last entry. Keys that decrypt none of the secrets are those of another backup: that is a problem. */
 void restore_entry_check_keys(const struct restore_reader *reader);
 

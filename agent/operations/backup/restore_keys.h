@@ -17,8 +17,8 @@ struct restore_keys;
 
 /* Copies its arguments; password may be NULL. Call restore_keys_unlock() next. -EINVAL: the object is no
  * keys.json. */
-int restore_keys_new(struct restore_keys **ret, const json *keys, const char *password,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_keys_new(
+	struct restore_keys **ret, const json *keys, const char *password, struct err *err);
 /* Takes the set; the keys are unlocked. */
 struct restore_keys *restore_keys_of_keyset(struct keyset *set);
 /* Wipes the keys and the password; NULL is fine. */
@@ -26,7 +26,7 @@ void restore_keys_free(struct restore_keys *keys);
 
 /* Decrypts the keys with the password. Deriving a key from it can take seconds, so call this on a worker thread.
  * -EACCES: the password is wrong or missing. -EINVAL: the keys have an unknown form. */
-int restore_keys_unlock(struct restore_keys *keys, struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_keys_unlock(struct restore_keys *keys, struct err *err);
 
 /* True: confluentdbutil has written the keys. */
 bool restore_keys_of_confluent(const struct restore_keys *keys);
@@ -34,7 +34,7 @@ bool restore_keys_of_confluent(const struct restore_keys *keys);
 bool restore_keys_have(const struct restore_keys *keys, const char *id);
 /* Decrypts a value of the backup. etcd_key: the key that the value belongs to. *ret is new and NUL-terminated; the
  * caller wipes it. */
-int restore_keys_open(const struct restore_keys *keys, const char *etcd_key, const char *text,
-	char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_keys_open(const struct restore_keys *keys, const char *etcd_key,
+	const char *text, char **ret, size_t *ret_len, struct err *err);
 
 #endif

@@ -55,7 +55,7 @@ static void set_add(struct noderange_list *set, const char *name)
 {
 	uint32_t number;
 
-	(void)!noderange_list_add(set, name, strlen(name), &number);
+	(void)noderange_list_add(set, name, strlen(name), &number);
 }
 
 static bool set_has(struct noderange_list *set, const char *name)

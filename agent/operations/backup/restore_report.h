@@ -25,7 +25,7 @@ json *restore_report_problems(const struct backup *backup);
 json *restore_report_findings(const struct backup *backup, enum backup_mode mode,
 	const struct restore_accounts *accounts);
 /* The "mode" of a request. */
-int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_read_mode(const json *message, enum backup_mode *ret, struct err *err);
 /* For the entry of history, new. snapshot: its name; NULL: a backup is restored. */
 char *restore_report_reason(const char *snapshot, enum backup_mode mode, const char *outcome);
 

@@ -19,9 +19,9 @@ struct restore_snapshot;
 
 /* message: has "file" or "name", and perhaps "prefix". Either `done` is called from the loop when the reader has
  * everything, or the command fails. It must hold the result, which is to be freed with it. */
-int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd, const json *message,
-	struct restore_reader *reader, struct restore_accounts *accounts, command_step_fn *done,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int restore_snapshot_new(struct restore_snapshot **ret, struct command *cmd,
+	const json *message, struct restore_reader *reader, struct restore_accounts *accounts,
+	command_step_fn *done, struct err *err);
 void restore_snapshot_free(struct restore_snapshot *s); /* NULL is fine */
 /* As the request has it, printable; NULL for NULL. */
 const char *restore_snapshot_name(const struct restore_snapshot *snapshot);

@@ -80,7 +80,7 @@ static void summary_note(struct noderange_list *list, const char *name)
 	uint32_t number;
 
 	if (list->n <= PLAN_FOLDED_MAX)
-		(void)!noderange_list_add(list, name, strlen(name), &number);
+		(void)noderange_list_add(list, name, strlen(name), &number);
 }
 
 void restore_summary_add(

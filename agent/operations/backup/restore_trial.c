@@ -53,8 +53,8 @@ static json *restore_trial_check(const json *requests, struct restore_reader *re
 	json *answer;
 
 	reader->only_nodes = only != NULL;
-	(void)!json_bool(json_first(requests), "mode/config", &reader->config, NULL);
-	(void)!json_bool(json_first(requests), "mode/strict", &reader->strict, NULL);
+	(void)json_bool(json_first(requests), "mode/config", &reader->config, NULL);
+	(void)json_bool(json_first(requests), "mode/strict", &reader->strict, NULL);
 	if (json_at(json_first(requests), "mode/preview"))
 		backup_set_options(reader->backup, &options, only);
 	if (uuid)

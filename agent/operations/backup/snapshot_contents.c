@@ -107,7 +107,7 @@ static const struct found *collectives_choose(
 
 		if (prefix ? text_eq(one->prefix, prefix) : all->n == 1 || text_eq(one->id, own))
 			return one;
-		(void)!buf_printf(&list, "%s%s", i ? ", " : "",
+		(void)buf_printf(&list, "%s%s", i ? ", " : "",
 			text_printable(one->prefix, strlen(one->prefix), shown));
 	}
 	if (all->n == 0)

@@ -53,8 +53,8 @@ struct snapshot_contents {
 };
 
 /* The error is a sentence about "it". Call snapshot_contents_done() in any case. */
-int snapshot_contents_read(
-	struct snapshot_contents *ret, struct snapshot_source *source, struct err *err) MUST_CHECK;
+[[nodiscard]] int snapshot_contents_read(
+	struct snapshot_contents *ret, struct snapshot_source *source, struct err *err);
 void snapshot_contents_done(struct snapshot_contents *c);
 
 #endif

@@ -17,7 +17,7 @@ struct undo_accounts *undo_accounts_new(
 	const struct accounts *accounts, const struct undo_env *env);
 void undo_accounts_free(struct undo_accounts *u); /* NULL is fine */
 /* As undo_add(), for a key with KEYS_ACCOUNT. */
-int undo_accounts_add(struct undo_accounts *u, const struct undo_write *write) MUST_CHECK;
+[[nodiscard]] int undo_accounts_add(struct undo_accounts *u, const struct undo_write *write);
 /* Previews one account. False: all are checked. */
 bool undo_accounts_check(struct undo_accounts *u);
 /* The plan may outlive the caller's undo_accounts_free(). NULL: there is nothing to write. */

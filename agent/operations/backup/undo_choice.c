@@ -442,7 +442,7 @@ static int choice_pick(struct undo_choice *c, struct err *err)
 			choice_note_left_out(c, c->target);
 			return 0;
 		}
-		(void)!buf_printf(
+		(void)buf_printf(
 			&choices, "%s%s (%s: %.60s)", i ? ", " : "", own, c->target->actor, text);
 	}
 	if (!choices.len)

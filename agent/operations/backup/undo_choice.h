@@ -44,17 +44,17 @@ struct undo_choice {
 /* Finds the label of the caller's latest command; the caller frees it. -ENOENT: there is none. -ENOTUNIQ: it is uncertain which
  * one is meant, or it is `unseen` and of another session. -EOPNOTSUPP: it can't be undone. With these two, `candidates` gets
  * entries as of undo_entry_to_json(). */
-int undo_find_latest(const struct history *history, const struct undo_caller *caller, char **ret,
-	json *candidates, struct err *err) MUST_CHECK;
+[[nodiscard]] int undo_find_latest(const struct history *history, const struct undo_caller *caller,
+	char **ret, json *candidates, struct err *err);
 
 /* *ret begins zeroed. Call undo_choice_done() in any case. */
-int undo_choice_parse(struct undo_choice *ret, const char *label, struct err *err) MUST_CHECK;
+[[nodiscard]] int undo_choice_parse(struct undo_choice *ret, const char *label, struct err *err);
 /* True: the entry is a command of the range, and is to be undone. */
 bool undo_choice_offer(struct undo_choice *choice, struct history_entry *entry);
 /* Sets `target`. -ENOENT: there is none. -EINVAL: the label names several. -EOPNOTSUPP, with what to do instead. -ESTALE: its
  * revisions are those of a former etcd. */
-int undo_choice_finish(
-	struct undo_choice *choice, const struct history *history, struct err *err) MUST_CHECK;
+[[nodiscard]] int undo_choice_finish(
+	struct undo_choice *choice, const struct history *history, struct err *err);
 /* The target as of undo_entry_to_json(); for a range also with "commands" and "authors". */
 json *undo_choice_to_json(const struct undo_choice *choice, usec_t now);
 void undo_choice_done(struct undo_choice *choice);

@@ -37,8 +37,8 @@ struct undo_reader *undo_reader_new(struct etcd *etcd, const char *prefix);
 typedef bool undo_wanted_fn(bool node, const char *name, void *arg);
 void undo_reader_select(struct undo_reader *reader, undo_wanted_fn *wanted, void *arg);
 /* Adds a command, in any order. -E2BIG: there are too many. */
-int undo_reader_add(
-	struct undo_reader *reader, struct history_entry *entry, struct err *err) MUST_CHECK;
+[[nodiscard]] int undo_reader_add(
+	struct undo_reader *reader, struct history_entry *entry, struct err *err);
 void undo_reader_start(
 	struct undo_reader *reader, undo_write_fn *take, undo_read_fn *done, void *arg);
 void undo_reader_free(struct undo_reader *reader); /* NULL is fine */

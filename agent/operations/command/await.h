@@ -32,7 +32,7 @@ struct await {
  * calls await_continue(). */
 void await_begin(struct await *a, struct command *cmd, loop_fn *check, void *arg, int64_t all);
 /* left: nodes still to be moved. 0: check will be called again. Negative: waiting is pointless now, err says why. */
-int await_continue(struct await *a, int64_t left, struct err *err) MUST_CHECK;
+[[nodiscard]] int await_continue(struct await *a, int64_t left, struct err *err);
 /* Sends the progress of moves to the client. */
 void await_report(struct command *cmd, int64_t left, int64_t all);
 /* The time since a node was last moved. */

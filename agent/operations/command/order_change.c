@@ -150,7 +150,7 @@ static int order_change_verdict(const struct etcd_reply *reply, struct err *err,
 		return order_change_exists(oc, kv[1], err);
 	/* An invalid value counts as an order without any field. */
 	if (kv[1])
-		(void)!order_decode(&there, oc->path, kv[1], NULL);
+		(void)order_decode(&there, oc->path, kv[1], NULL);
 	if (oc->decided_at || (oc->order && there.stop && there.drain.exists))
 		return err_set(err, -ESTALE, "the collective changed during the operation");
 	if (!oc->order && (!kv[1] || (oc->only_stop && !there.stop)))

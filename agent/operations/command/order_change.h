@@ -52,9 +52,8 @@ struct order_change_spec {
 typedef void order_change_fn(int rc, const char *why, int64_t revision, void *arg);
 
 /* Copies spec. The agent must have a member. Fails if this member may not write now; done is not called then. */
-int order_change_new(struct order_change **ret, const struct command_env *env,
-	const struct order_change_spec *spec, order_change_fn *done, void *arg,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int order_change_new(struct order_change **ret, const struct command_env *env,
+	const struct order_change_spec *spec, order_change_fn *done, void *arg, struct err *err);
 /* done is not called any more; a transaction that was sent may still be applied. NULL is fine. */
 void order_change_free(struct order_change *change);
 
@@ -75,6 +74,6 @@ struct history_entry *command_entry(
 void command_record(
 	struct command *cmd, struct history_entry *entry, void (*then)(struct command *cmd));
 /* *ret: the "reason" in the message, new; NULL: there is none, or it is blank. */
-int command_reason(const json *message, char **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int command_reason(const json *message, char **ret, struct err *err);
 
 #endif

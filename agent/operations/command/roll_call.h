@@ -36,7 +36,7 @@ const char *roll_call_restart_error(
 void roll_call_gather(const struct roll_call *roll_call, struct gather *g);
 
 /* Takes the question of another member; as channel_ops.open. */
-int roll_call_accept(const struct command_env *env, struct link_stream *stream, const json *subject,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int roll_call_accept(const struct command_env *env, struct link_stream *stream,
+	const json *subject, struct err *err);
 
 #endif

@@ -29,7 +29,7 @@ static int check_module(const char *module, struct err *err)
 	for (size_t i = 0; i < ARRAY_SIZE(log_modules); i++) {
 		if (text_eq(module, log_modules[i]))
 			return 0;
-		(void)!buf_printf(&list, ", %s", log_modules[i]);
+		(void)buf_printf(&list, ", %s", log_modules[i]);
 	}
 	return err_set(err, -ENOENT, "unknown module '%s' (expected all%s)",
 		text_printable(module, strlen(module), shown), buf_cstr(&list));

@@ -389,7 +389,7 @@ static bool assign_on_result(const char *node, enum plan_claim what, const char 
 
 	if (what == PLAN_CLAIMED || what == PLAN_CLAIM_OWN) {
 		r->assigned++;
-		(void)!noderange_list_append(&r->assigned_nodes, node, strlen(node));
+		(void)noderange_list_append(&r->assigned_nodes, node, strlen(node));
 	}
 	if (!r->failure && (what == PLAN_CLAIM_FAILED || what == PLAN_CLAIM_NO_CANDIDATE))
 		r->failure = xstrdup(what == PLAN_CLAIM_FAILED

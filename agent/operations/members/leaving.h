@@ -22,7 +22,7 @@ struct leaving_claim;
  * and its etcd is still needed. waited: since the command has begun. */
 bool leaving_takes_time(const struct command_env *env, usec_t waited);
 /* -EBUSY: the others of its collective need this server's etcd, or that is not known. */
-int leaving_check(const struct command_env *env, struct err *err) MUST_CHECK;
+[[nodiscard]] int leaving_check(const struct command_env *env, struct err *err);
 /* Voters that leave at the same moment must not count on each other. So each writes etcd/leaving/NAME first, in a transaction
  * that requires a majority of voters without such a key. The key is on the member's lease, and counts only while it is newer
  * than active/NAME, which an agent writes again when it starts.
@@ -37,8 +37,8 @@ void leaving_withdraw(const struct command_env *env);
 
 /* -EBUSY: no other server could keep the database if this member was deleted, or that is not known.
  * ret_keeper: a member that must not be deleted first; "": none. */
-int leaving_check_deletion(const struct command_env *env, const char *server,
-	char ret_keeper[NAME_MAX_LEN + 1], struct err *err) MUST_CHECK;
+[[nodiscard]] int leaving_check_deletion(const struct command_env *env, const char *server,
+	char ret_keeper[NAME_MAX_LEN + 1], struct err *err);
 /* For the administrator who deletes that member: its etcd has to run on for a while; NULL: it has not. New. */
 char *leaving_still_needed(const struct command_env *env, const char *server);
 
@@ -47,7 +47,7 @@ struct leaving_own {
 	size_t nodes, groups;
 	size_t accounts; /* users and user groups */
 };
-int leaving_count_own(
-	const struct command *cmd, struct leaving_own *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int leaving_count_own(
+	const struct command *cmd, struct leaving_own *ret, struct err *err);
 
 #endif

@@ -28,11 +28,11 @@ struct readiness {
 };
 
 /* -EAGAIN: this member is not ready. */
-int readiness_check(
-	const struct runtime *rt, const struct member_parts *parts, struct err *err) MUST_CHECK;
+[[nodiscard]] int readiness_check(
+	const struct runtime *rt, const struct member_parts *parts, struct err *err);
 /* Takes the question of another member; as channel_ops.open. */
-int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
-	struct status *status, struct link_stream *stream, struct err *err) MUST_CHECK;
+[[nodiscard]] int readiness_accept(const struct runtime *rt, const struct member_parts *parts,
+	struct status *status, struct link_stream *stream, struct err *err);
 
 /* Fills each of the n rows that has only its name. done is called once, from the loop, when all have answered. If the
  * fanout is freed before, those that have not answered count as not ready. */

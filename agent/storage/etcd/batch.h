@@ -35,7 +35,7 @@ void etcd_batch_done(struct etcd_batch *batch);
 /* Takes over the message, also on errors; bytes is its length as JSON. Delivers the events that may
  * be applied and raises `applied`. -EPROTO: events are out of order; -EMSGSIZE: too much would be
  * kept back. */
-int etcd_batch_take(struct etcd_batch *batch, struct etcd_watch_message *message, size_t bytes,
-	etcd_batch_fn *fn, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_batch_take(struct etcd_batch *batch, struct etcd_watch_message *message,
+	size_t bytes, etcd_batch_fn *fn, void *arg, struct err *err);
 
 #endif

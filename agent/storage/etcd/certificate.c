@@ -69,6 +69,6 @@ void etcd_poll_certificates(struct etcd *etcd)
 			continue;
 		endpoint->certificate.asked_at = now;
 		/* an endpoint that can't be asked is reported by the calls and by the polls of its health */
-		(void)!etcd_http_send(&endpoint->certificate.request, endpoint, &what, NULL);
+		(void)etcd_http_send(&endpoint->certificate.request, endpoint, &what, NULL);
 	}
 }

@@ -82,8 +82,8 @@ struct etcd_config {
 };
 
 /* Sends nothing yet. -EINVAL: the text names the endpoint that is not a URL. */
-int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
-	const struct etcd_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
+	const struct etcd_config *config, struct err *err);
 /* Replaces the endpoints, the certificate files and `builtin`; all else in config is ignored. The old files are
  * not needed any more.
  *
@@ -92,8 +92,8 @@ int etcd_new(struct etcd **ret, struct loop *loop, struct http *http,
  * not count as the only attempt of a call that has just one. Calls that wait, and watches, go on
  * elsewhere at once. Calls stay with the current endpoint until an earlier one has answered.
  * -EINVAL: an endpoint is not a URL; nothing has changed. */
-int etcd_reconfigure(
-	struct etcd *etcd, const struct etcd_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_reconfigure(
+	struct etcd *etcd, const struct etcd_config *config, struct err *err);
 /* Uses this password from the next log-in on. False: it is the same, or the client has no user. */
 bool etcd_set_password(struct etcd *etcd, const char *password);
 /* Spares a client that has made no call yet the log-in at the current endpoint of `from`, if the

@@ -156,8 +156,8 @@ struct etcd_http {
 	void (*on_done)(const struct http_response *response, void *arg);
 	void *arg;
 };
-int etcd_http_send(struct http_request **ret, struct endpoint *endpoint,
-	const struct etcd_http *what, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_http_send(struct http_request **ret, struct endpoint *endpoint,
+	const struct etcd_http *what, struct err *err);
 /* True: the request failed before it was sent, and with certificate files that the client does not
  * use any more. `files`: etcd->files when it was sent. Send it again. */
 bool etcd_http_outdated(

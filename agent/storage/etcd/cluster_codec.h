@@ -38,19 +38,19 @@ struct etcd_alarms {
 	size_t n;
 };
 
-int etcd_encode_cluster(struct buf *b, const struct etcd_cluster_request *request) MUST_CHECK;
-int etcd_encode_disarm(struct buf *b, const struct etcd_alarm *alarm) MUST_CHECK;
+[[nodiscard]] int etcd_encode_cluster(struct buf *b, const struct etcd_cluster_request *request);
+[[nodiscard]] int etcd_encode_disarm(struct buf *b, const struct etcd_alarm *alarm);
 
 /* Answers to list, add, promote, remove and update. */
-int etcd_decode_members(
-	struct etcd_members *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
-int etcd_decode_status(
-	struct etcd_member_status *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
-int etcd_decode_alarms(
-	struct etcd_alarms *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_members(
+	struct etcd_members *ret, const char *body, size_t len, struct err *err);
+[[nodiscard]] int etcd_decode_status(
+	struct etcd_member_status *ret, const char *body, size_t len, struct err *err);
+[[nodiscard]] int etcd_decode_alarms(
+	struct etcd_alarms *ret, const char *body, size_t len, struct err *err);
 /* One message of a snapshot. blob is emptied first and gets the bytes; *ret_remaining: how many follow, without the
  * checksum at the end. -EREMOTEIO: the message is an error; read it with etcd_decode_error(). */
-int etcd_decode_snapshot(struct buf *blob, uint64_t *ret_remaining, const char *line, size_t len,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_snapshot(
+	struct buf *blob, uint64_t *ret_remaining, const char *line, size_t len, struct err *err);
 
 #endif

@@ -201,7 +201,7 @@ static bool codec_error_read_json(struct etcd_error *ret, const char *body, size
 	if (!json_is_object(error))
 		error = root;
 	if (json_i64(error, "code", &code, NULL) < 0 && error != root)
-		(void)!json_i64(error, "grpc_code", &code, NULL);
+		(void)json_i64(error, "grpc_code", &code, NULL);
 	if (json_str(error, "message", &message, NULL) < 0 &&
 		json_str(error, "error", &message, NULL) < 0 && code < 0)
 		return false;

@@ -70,25 +70,25 @@ struct etcd_reply {
 
 void etcd_reply_done(struct etcd_reply *reply);
 
-int etcd_decode_range(
-	struct etcd_reply *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
-int etcd_decode_txn(
-	struct etcd_reply *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
-int etcd_decode_grant(
-	struct etcd_reply *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_range(
+	struct etcd_reply *ret, const char *body, size_t len, struct err *err);
+[[nodiscard]] int etcd_decode_txn(
+	struct etcd_reply *ret, const char *body, size_t len, struct err *err);
+[[nodiscard]] int etcd_decode_grant(
+	struct etcd_reply *ret, const char *body, size_t len, struct err *err);
 /* The body of a keepalive is a stream of one message, {"result":{…}} and a newline. -EREMOTEIO: the
  * message is an error; read it with etcd_decode_error(). */
-int etcd_decode_keepalive(
-	struct etcd_reply *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_keepalive(
+	struct etcd_reply *ret, const char *body, size_t len, struct err *err);
 /* For a revoked lease and every other answer that has only a header. */
-int etcd_decode_header(
-	struct etcd_reply *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
-int etcd_decode_authenticate(
-	struct etcd_reply *ret, const char *body, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_header(
+	struct etcd_reply *ret, const char *body, size_t len, struct err *err);
+[[nodiscard]] int etcd_decode_authenticate(
+	struct etcd_reply *ret, const char *body, size_t len, struct err *err);
 /* GET /version; version is filled with "3.4.23". */
 #define ETCD_VERSION_MAX 32
-int etcd_decode_version(
-	char version[ETCD_VERSION_MAX], const char *body, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_version(
+	char version[ETCD_VERSION_MAX], const char *body, size_t len, struct err *err);
 
 /* The kind of a failure. Decided by gRPC code and message, because both the HTTP status and the
  * code differ between versions. */
@@ -166,8 +166,8 @@ struct etcd_watch_message {
 };
 
 void etcd_watch_message_done(struct etcd_watch_message *message);
-int etcd_decode_watch(
-	struct etcd_watch_message *ret, const char *line, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_decode_watch(
+	struct etcd_watch_message *ret, const char *line, size_t len, struct err *err);
 
 /* A range of keys in etcd's terms. end NULL: only the key itself. */
 struct etcd_range_request {
@@ -181,13 +181,13 @@ struct etcd_range_request {
 	bool keys_only;
 };
 
-int etcd_encode_range(struct buf *b, const struct etcd_range_request *request) MUST_CHECK;
+[[nodiscard]] int etcd_encode_range(struct buf *b, const struct etcd_range_request *request);
 /* A stream with progress notifications; start_revision > 0. */
-int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void *end,
-	size_t end_len, int64_t start_revision) MUST_CHECK;
-int etcd_encode_grant(struct buf *b, int64_t lease, int64_t ttl) MUST_CHECK;
-int etcd_encode_lease(struct buf *b, int64_t lease) MUST_CHECK; /* keepalive, revoke */
-int etcd_encode_authenticate(struct buf *b, const char *user, const char *password) MUST_CHECK;
+[[nodiscard]] int etcd_encode_watch(struct buf *b, const void *key, size_t key_len, const void *end,
+	size_t end_len, int64_t start_revision);
+[[nodiscard]] int etcd_encode_grant(struct buf *b, int64_t lease, int64_t ttl);
+[[nodiscard]] int etcd_encode_lease(struct buf *b, int64_t lease); /* keepalive, revoke */
+[[nodiscard]] int etcd_encode_authenticate(struct buf *b, const char *user, const char *password);
 
 /* The first key after all keys that begin with prefix: the last byte below 0xff is incremented, the
  * bytes after it are removed. New, *ret_len bytes; "\0" (everything) for an empty prefix. */

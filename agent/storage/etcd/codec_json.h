@@ -8,10 +8,10 @@
 #include "wire/json.h"
 
 /* The caller frees *ret, also after an error. */
-int etcd_json_parse(json **ret, const char *body, size_t len, struct err *err) MUST_CHECK;
-int etcd_json_header(struct etcd_header *ret, const json *object, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_json_parse(json **ret, const char *body, size_t len, struct err *err);
+[[nodiscard]] int etcd_json_header(struct etcd_header *ret, const json *object, struct err *err);
 /* NULL: the array is absent. */
-int etcd_json_array(
-	const json *object, const char *name, const json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_json_array(
+	const json *object, const char *name, const json **ret, struct err *err);
 
 #endif

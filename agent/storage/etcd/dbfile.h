@@ -25,11 +25,11 @@ struct etcd_dbfile_info {
 };
 
 /* Reads a few pages, whatever the size of the file. */
-int etcd_dbfile_info(int fd, struct etcd_dbfile_info *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_dbfile_info(int fd, struct etcd_dbfile_info *ret, struct err *err);
 
 /* Key and value are valid during the call, and are followed by a NUL. A negative errno ends the reading. */
 typedef int etcd_dbfile_fn(const struct etcd_event *event, void *arg, struct err *err);
 /* Calls fn for each change that was not compacted, the oldest first. Applying them all gives the keys at the last revision. */
-int etcd_dbfile_each(int fd, etcd_dbfile_fn *fn, void *arg, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_dbfile_each(int fd, etcd_dbfile_fn *fn, void *arg, struct err *err);
 
 #endif

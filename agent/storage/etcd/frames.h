@@ -43,13 +43,13 @@ struct etcd_frames {
 void etcd_frames_init(struct etcd_frames *frames, size_t max, size_t part_len);
 void etcd_frames_done(struct etcd_frames *frames);
 /* -EMSGSIZE: no room, because messages were not taken. */
-int etcd_frames_add(
-	struct etcd_frames *frames, const char *data, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_frames_add(
+	struct etcd_frames *frames, const char *data, size_t len, struct err *err);
 /* 1: *ret is the next message, which lives until the next addition and is not NUL-terminated; 0: it
  * is not complete yet; -EMSGSIZE: it exceeds the limit; -EPROTO: it is not an object. After an
  * error the stream cannot be used any more. */
-int etcd_frames_next(
-	struct etcd_frames *frames, const char **ret, size_t *ret_len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_frames_next(
+	struct etcd_frames *frames, const char **ret, size_t *ret_len, struct err *err);
 /* Length of the incomplete message. */
 size_t etcd_frames_rest(const struct etcd_frames *frames);
 

@@ -649,7 +649,7 @@ static void health_read_list(struct etcd_health *h, const json *list)
 		snprintf(members[n].name, sizeof(members[n].name), "%.63s",
 			name ? text_printable(name, strlen(name), shown) : "");
 		text_drop_partial_char(members[n].name);
-		(void)!json_bool(it, "isLearner", &members[n].learner, NULL);
+		(void)json_bool(it, "isLearner", &members[n].learner, NULL);
 		snprintf(members[n].client, sizeof(members[n].client), "%s",
 			url ? text_printable(url, strlen(url), shown) : "");
 		rows[n++] = it;

@@ -91,6 +91,6 @@ bool etcd_txn_puts(const struct etcd_txn *txn);
 
 /* Appends the gateway's JSON. -E2BIG or -EMSGSIZE: a limit was exceeded; -EINVAL: a key is
  * empty. */
-int etcd_txn_encode(const struct etcd_txn *txn, struct buf *b, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_txn_encode(const struct etcd_txn *txn, struct buf *b, struct err *err);
 
 #endif

@@ -24,11 +24,11 @@ void etcd_usage_free(struct etcd_usage *usage);
 /* The last report; the pointer is valid as long as usage. */
 const struct etcd_space *etcd_usage_space(const struct etcd_usage *usage);
 /* Counts an ordinary write, or refuses it with -ENOSPC and a remedy. */
-int etcd_usage_admit(struct etcd_usage *usage, size_t bytes, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_usage_admit(struct etcd_usage *usage, size_t bytes, struct err *err);
 /* Call it before the first write of a change of this size. promised: what other changes are still going to write. -ENOSPC, with a
  * remedy: it would be stopped halfway. */
-int etcd_usage_fits(
-	struct etcd_usage *usage, size_t bytes, size_t promised, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_usage_fits(
+	struct etcd_usage *usage, size_t bytes, size_t promised, struct err *err);
 /* Keys are being deleted, so a compaction of a full database is worth it again. */
 void etcd_usage_deleting(struct etcd_usage *usage);
 

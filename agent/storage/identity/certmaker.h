@@ -48,6 +48,6 @@ struct certmaker *certmaker_new(
 void certmaker_free(struct certmaker *maker);
 
 /* Does the same at once, for use before the loop runs; config->worker is not used. */
-int certmaker_run(const struct certmaker_config *config, struct err *err) MUST_CHECK;
+[[nodiscard]] int certmaker_run(const struct certmaker_config *config, struct err *err);
 
 #endif

@@ -224,7 +224,7 @@ char *identity_find_restored(const struct identity *id, const char *config_dir)
 		return xstrdup(CONF_SHARED_FOLDER "/" INSTALL_BUNDLE);
 	if (!id->bundle)
 		return file_exists(path) && !is_database(path) ? TAKE(path) : NULL;
-	(void)!load_bundle(config_dir, INSTALL_BUNDLE, &found, NULL);
+	(void)load_bundle(config_dir, INSTALL_BUNDLE, &found, NULL);
 	return found && !text_eq(found->id, id->bundle->id) ? TAKE(path) : NULL;
 }
 

@@ -40,19 +40,19 @@ struct identity {
  * remedy, if other users can read a secret file, a file is invalid, or the name is. A certificate
  * for another key is ignored; *ret_warning then says so (free it), and is else NULL.
  */
-int identity_load(struct identity **ret, const char *config_dir, const char *configured_name,
-	char **ret_warning, struct err *err) MUST_CHECK;
+[[nodiscard]] int identity_load(struct identity **ret, const char *config_dir,
+	const char *configured_name, char **ret_warning, struct err *err);
 /* Sets key and key_hash from this file below config_dir; they stay as they are if it does not exist. */
-int identity_load_key(
-	struct identity *id, const char *config_dir, const char *file, struct err *err) MUST_CHECK;
+[[nodiscard]] int identity_load_key(
+	struct identity *id, const char *config_dir, const char *file, struct err *err);
 /* -EBUSY: the files of the identity are confluent's; the text has the remedy. */
-int identity_may_replace(const struct identity *id, struct err *err) MUST_CHECK;
+[[nodiscard]] int identity_may_replace(const struct identity *id, struct err *err);
 /* Returns the path of a bundle that was put in place after id was loaded; new. NULL: there is none. It reads no file on a member
  * of several, whose lease a slow disk could cost. */
 char *identity_find_restored(const struct identity *id, const char *config_dir);
 /* -EBUSY: there is such a bundle, or a key that id lacks, and only a restart takes it up. */
-int identity_check_files(
-	const struct identity *id, const char *config_dir, struct err *err) MUST_CHECK;
+[[nodiscard]] int identity_check_files(
+	const struct identity *id, const char *config_dir, struct err *err);
 /* The public key in the form of privkey_public(); "" without a key. */
 void identity_public(const struct identity *id, char ret[PRIVKEY_PUBLIC_MAX + 1]);
 /* Wipes the secrets. */
@@ -67,11 +67,12 @@ void identity_free(struct identity *id);
  * to etcd, and becomes cfg/collective afterwards. An interrupted founding can therefore be resumed,
  * and never leaves a collective in etcd whose keys are lost. identity_founding_load() does not
  * change *ret if there is no such file. */
-int identity_founding_load(const char *config_dir, struct bundle **ret, struct err *err) MUST_CHECK;
-int identity_founding_save(const char *config_dir, const struct bundle *bundle, struct writes **ret,
-	struct err *err) MUST_CHECK;
-int identity_founding_commit(const struct identity *id, const char *config_dir,
-	const struct bundle *bundle, struct writes **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int identity_founding_load(
+	const char *config_dir, struct bundle **ret, struct err *err);
+[[nodiscard]] int identity_founding_save(
+	const char *config_dir, const struct bundle *bundle, struct writes **ret, struct err *err);
+[[nodiscard]] int identity_founding_commit(const struct identity *id, const char *config_dir,
+	const struct bundle *bundle, struct writes **ret, struct err *err);
 /* The founding is on disk: takes over the bundle. */
 void identity_founded(struct identity *id, struct bundle *bundle);
 
@@ -79,8 +80,8 @@ void identity_founded(struct identity *id, struct bundle *bundle);
 struct writes *identity_make_key(struct identity *id, const char *config_dir, const char *file);
 
 /* Writes the bundle after a change of its keys. */
-int identity_bundle_save(const struct identity *id, const char *config_dir, struct writes **ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int identity_bundle_save(
+	const struct identity *id, const char *config_dir, struct writes **ret, struct err *err);
 
 DEFINE_CLEANUP(struct identity *, identity_free)
 

@@ -218,7 +218,7 @@ int install_commit(const char *config_dir, const struct install *install, const 
 		rc = err_errno(err, -errno, "cannot rename %s to %s", staging, decided);
 	if (rc < 0) {
 		/* if this fails, install_recover() removes the rest at the next start */
-		(void)!drop_undecided(config_dir, &ignored);
+		(void)drop_undecided(config_dir, &ignored);
 		return rc;
 	}
 	rc = file_sync_folder(cfg, err);

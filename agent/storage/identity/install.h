@@ -40,10 +40,10 @@ struct install {
 
 /* stamp: for the name of the backup folder, such as 20261122-031500. *ret_backup: path of that
  * folder (free it), or NULL if there were no old files. After an error nothing has changed. */
-int install_commit(const char *config_dir, const struct install *install, const char *stamp,
-	char **ret_backup, struct err *err) MUST_CHECK;
+[[nodiscard]] int install_commit(const char *config_dir, const struct install *install,
+	const char *stamp, char **ret_backup, struct err *err);
 /* Call this at start. Returns 1 after completing a committed join, and 0 otherwise; an uncommitted
  * one is removed. */
-int install_recover(const char *config_dir, char **ret_backup, struct err *err) MUST_CHECK;
+[[nodiscard]] int install_recover(const char *config_dir, char **ret_backup, struct err *err);
 
 #endif

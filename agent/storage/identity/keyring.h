@@ -47,8 +47,8 @@ void keyring_begin(struct keyring *keyring);
 /* Takes a key below rekey/; path is relative to the prefix. An error means that the key can't be
  * used. The change takes effect with keyring_settle(). During a listing, call that at the end with
  * listed = true, before keyring_member(); else call it after each key. */
-int keyring_key(struct keyring *keyring, const char *path, const struct etcd_kv *kv, bool deleted,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int keyring_key(struct keyring *keyring, const char *path, const struct etcd_kv *kv,
+	bool deleted, struct err *err);
 void keyring_settle(struct keyring *keyring, bool listed);
 /* Takes the record of a member; view NULL: it was deleted. */
 void keyring_member(struct keyring *keyring, const char *name, const struct view_member *view);

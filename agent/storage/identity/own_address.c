@@ -57,7 +57,7 @@ static void home_forget(struct own_address *own, const struct runtime *rt)
 
 	*own->home = *own->place = '\0';
 	own->save_at = 0;
-	(void)!file_remove_unsynced(path, NULL);
+	(void)file_remove_unsynced(path, NULL);
 }
 
 static void home_on_saved(int rc, const char *why, void *arg)

@@ -110,7 +110,7 @@ static bool exchange_found(const char *folder)
 }
 
 /* Renames to NAME.STAMP what has the name of an archive and is no folder, and says so in `warning`. */
-static int MUST_CHECK exchange_refuse_links(
+[[nodiscard]] static int exchange_refuse_links(
 	const char *folder, const char *stamp, struct err *warning, struct err *err)
 {
 	int rc = 0;
@@ -156,7 +156,7 @@ static int exchange_move(const char *folder, const char *archive, bool back, str
 }
 
 /* Afterwards all files of a program are in one place. */
-static int MUST_CHECK exchange_complete(const char *folder, struct err *err)
+[[nodiscard]] static int exchange_complete(const char *folder, struct err *err)
 {
 	int rc = 0;
 
@@ -179,7 +179,7 @@ static int MUST_CHECK exchange_complete(const char *folder, struct err *err)
 }
 
 /* Puts confluent's archived files in place, if there are any. A cfg/ that is still there is kept as cfg.STAMP. */
-static int MUST_CHECK exchange_return(const char *folder, const char *stamp, struct err *err)
+[[nodiscard]] static int exchange_return(const char *folder, const char *stamp, struct err *err)
 {
 	CLEANUP(freep) char *archive = file_join(folder, EXCHANGE_CONFLUENT);
 	CLEANUP(freep) char *back = xasprintf("%s.back", archive);

@@ -29,7 +29,7 @@ bool relocate_done(const char *from, const char *to);
 bool relocate_has_roots_bundle(const char *folder);
 /* Returns 1 if files were moved. After an error the old folder is complete unless the new one has cfg/.
  * warning: set if files were found and not used. */
-int relocate(const char *from, const char *to, const char *stamp, struct err *warning,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int relocate(
+	const char *from, const char *to, const char *stamp, struct err *warning, struct err *err);
 
 #endif

@@ -25,7 +25,7 @@ static void filter_add(struct change_filter *f, const char *name)
 {
 	uint32_t number;
 
-	(void)!noderange_list_add(&f->names, name, strlen(name), &number);
+	(void)noderange_list_add(&f->names, name, strlen(name), &number);
 }
 
 /* The evaluation has decided about the nodes that exist. */
@@ -70,7 +70,7 @@ static void filter_add_nodes(struct change_filter *f, const struct bitset *nodes
 	bitset_foreach (group, &all) {
 		const char *name = db_group_name(f->db, group);
 
-		(void)!noderange_list_add(&f->groups, name, strlen(name), &number);
+		(void)noderange_list_add(&f->groups, name, strlen(name), &number);
 	}
 }
 

@@ -38,8 +38,8 @@ struct change_filter {
 };
 
 /* Begin with a zeroed filter. -EAGAIN: call again. -EINVAL: the noderange is invalid. */
-int change_filter_select(struct change_filter *filter, const struct db *db, const char *noderange,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int change_filter_select(
+	struct change_filter *filter, const struct db *db, const char *noderange, struct err *err);
 /* An entry whose list of nodes was cut is accepted for any that existed. A move that names no nodes is not accepted. */
 bool change_filter_accepts(struct change_filter *filter, const struct history_entry *entry);
 bool change_filter_has(struct change_filter *filter, const char *name);

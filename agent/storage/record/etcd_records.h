@@ -105,19 +105,19 @@ struct etcd_rescued_record {
 
 /* The caller frees the text. */
 char *etcd_members_encode(const struct etcd_members_record *record);
-int etcd_members_decode(
-	struct etcd_members_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_members_decode(
+	struct etcd_members_record *ret, const char *value, size_t len, struct err *err);
 char *etcd_host_encode(const struct etcd_host_record *record);
-int etcd_host_decode(
-	struct etcd_host_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_host_decode(
+	struct etcd_host_record *ret, const char *value, size_t len, struct err *err);
 char *etcd_revoked_encode(const struct etcd_revoked_record *record);
-int etcd_revoked_decode(
-	struct etcd_revoked_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_revoked_decode(
+	struct etcd_revoked_record *ret, const char *value, size_t len, struct err *err);
 char *etcd_snapshot_encode(const struct etcd_snapshot_record *record);
-int etcd_snapshot_decode(struct etcd_snapshot_record *ret, const char *value, size_t len,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_snapshot_decode(
+	struct etcd_snapshot_record *ret, const char *value, size_t len, struct err *err);
 char *etcd_rescued_encode(const struct etcd_rescued_record *record);
-int etcd_rescued_decode(
-	struct etcd_rescued_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int etcd_rescued_decode(
+	struct etcd_rescued_record *ret, const char *value, size_t len, struct err *err);
 
 #endif

@@ -159,8 +159,8 @@ void history_entry_done(struct history_entry *entry);
 void history_begin(struct history *history);
 void history_end(struct history *history);
 /* now: CLOCK_BOOTTIME, wall: CLOCK_REALTIME, of this machine. */
-bool history_key(struct history *history, const char *path, const struct etcd_kv *kv, bool deleted,
-	usec_t now, usec_t wall, int *ret_rc, struct err *err) MUST_CHECK;
+[[nodiscard]] bool history_key(struct history *history, const char *path, const struct etcd_kv *kv,
+	bool deleted, usec_t now, usec_t wall, int *ret_rc, struct err *err);
 
 /* ---- reading ---- */
 size_t history_count(const struct history *history);
@@ -208,7 +208,7 @@ struct history_reader *history_reader_new_filtered(
 void history_reader_free(struct history_reader *reader); /* NULL is fine */
 /* 1: *ret is the next entry; the caller frees it. 0: there are no more. -EAGAIN: call again; the
  * work is divided so that each call takes a millisecond or two at most. */
-int history_reader_next(struct history_reader *reader, json **ret) MUST_CHECK;
+[[nodiscard]] int history_reader_next(struct history_reader *reader, json **ret);
 /* The entry that history_reader_next() has returned last; of merged ones, the newest. It is valid as long as the reader. */
 struct history_entry *history_reader_current(const struct history_reader *reader);
 /* The latest max entries as an array, oldest first, each with its sentence as "text"
@@ -225,11 +225,11 @@ char *history_fold(const struct noderange_list *names);
  * are too long. */
 char *history_encode(const struct history_entry *entry);
 /* Sets all members of *ret but key and revision. Release it with history_entry_done(). */
-int history_decode(
-	struct history_entry *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int history_decode(
+	struct history_entry *ret, const char *value, size_t len, struct err *err);
 /* The whole entry at this path, for history_release(). */
-int history_entry_read(struct history_entry **ret, const char *path, const struct etcd_kv *kv,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int history_entry_read(
+	struct history_entry **ret, const char *path, const struct etcd_kv *kv, struct err *err);
 /* Returns an entry, or several merged ones, as JSON for a reply. It has the numbers of moved nodes, not their names. */
 json *history_to_json(const struct history_entry *entry);
 

@@ -66,7 +66,7 @@ static void window_leave(struct history_archive *a)
 		const struct history_entry *entry = a->window[i];
 
 		if (entry->created <= a->revision)
-			(void)!noderange_list_add(
+			(void)noderange_list_add(
 				&a->known, entry->key, strlen(entry->key), &number);
 	}
 	window_keep_newest(a, 0);

@@ -30,7 +30,7 @@ struct history_archive *history_archive_new(
 void history_archive_free(struct history_archive *archive); /* NULL is fine */
 /* 1: *ret is the next older entry, which is valid until the next call unless it is held. 0: there are no more. -EAGAIN: call
  * again after `ready`. -ESTALE: etcd has compacted the rest. */
-int history_archive_next(
-	struct history_archive *archive, struct history_entry **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int history_archive_next(
+	struct history_archive *archive, struct history_entry **ret, struct err *err);
 
 #endif

@@ -421,7 +421,7 @@ static void history_entry_migrate(struct history_entry *e)
 
 		if (len && what[len] == '=' && strchr("+-", what[len - 1]))
 			len--;
-		(void)!buf_printf(&names, "%s%.*s", names.len ? "," : "", (int)len, what);
+		(void)buf_printf(&names, "%s%.*s", names.len ? "," : "", (int)len, what);
 		what = next ? next + 2 : "";
 	}
 	e->lists[HISTORY_ATTRIBUTES] = names.len ? buf_take(&names) : NULL;

@@ -42,8 +42,8 @@ const char *keyitems_name(enum keyitem_kind kind, const char *path);
 
 /* Adds or replaces a record and parses it. -ENOSPC: there are too many. -ENOKEY: it is kept until
  * this member has the key. Other errors: it is kept, and can't be used. */
-int keyitems_put(struct keyitems *items, const struct bundle *bundle, const char *path,
-	const char *value, size_t len, int64_t rev, struct err *err) MUST_CHECK;
+[[nodiscard]] int keyitems_put(struct keyitems *items, const struct bundle *bundle,
+	const char *path, const char *value, size_t len, int64_t rev, struct err *err);
 void keyitems_remove(struct keyitems *items, const char *path);
 /* Call these before and after a listing; records that are not put in between are removed. */
 void keyitems_begin(struct keyitems *items);

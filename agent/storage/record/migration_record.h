@@ -33,10 +33,10 @@ struct migration_origin {
 
 /* The caller frees the texts. */
 char *migration_record_encode(const struct migration_record *record);
-int migration_record_decode(
-	struct migration_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int migration_record_decode(
+	struct migration_record *ret, const char *value, size_t len, struct err *err);
 char *migration_origin_encode(const struct migration_origin *origin);
-int migration_origin_decode(
-	struct migration_origin *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int migration_origin_decode(
+	struct migration_origin *ret, const char *value, size_t len, struct err *err);
 
 #endif

@@ -77,8 +77,8 @@ void orders_end(struct orders *orders);
 /* Takes a key; path is relative to the prefix. False: it is not the key of an order. *ret_rc:
  * -EINVAL if the key or its value is invalid, else 0. deleted: only key and mod_revision of kv are
  * set. */
-bool orders_key(struct orders *orders, const char *path, const struct etcd_kv *kv, bool deleted,
-	int *ret_rc, struct err *err) MUST_CHECK;
+[[nodiscard]] bool orders_key(struct orders *orders, const char *path, const struct etcd_kv *kv,
+	bool deleted, int *ret_rc, struct err *err);
 
 /* ---- reading ---- */
 const struct order *orders_pause(const struct orders *orders);	   /* NULL: not paused */
@@ -109,7 +109,7 @@ bool order_plain_drain(const struct order *order, struct order *ret);
 /* Returns the value for etcd; the caller frees it. */
 char *order_encode(const struct order *order);
 /* path tells the kind of order. Even after an error, *ret has the member and the mod_revision. */
-int order_decode(
-	struct order *ret, const char *path, const struct etcd_kv *kv, struct err *err) MUST_CHECK;
+[[nodiscard]] int order_decode(
+	struct order *ret, const char *path, const struct etcd_kv *kv, struct err *err);
 
 #endif

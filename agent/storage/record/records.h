@@ -26,7 +26,7 @@
 #define RECORD_VALUE_MAX 4096 /* bytes of a record's JSON */
 
 /* Parses the JSON of a record of at most RECORD_VALUE_MAX bytes. */
-int record_parse(const char *value, size_t len, json **ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int record_parse(const char *value, size_t len, json **ret, struct err *err);
 
 struct member_record {
 	char name[NAME_MAX_LEN + 1];
@@ -42,13 +42,13 @@ struct member_record {
 };
 
 /* Authenticates the record with the bundle's current key. The caller frees *ret_json. */
-int member_record_encode(const struct member_record *record, const struct bundle *bundle,
-	char **ret_json, struct err *err) MUST_CHECK;
+[[nodiscard]] int member_record_encode(const struct member_record *record,
+	const struct bundle *bundle, char **ret_json, struct err *err);
 /* name: in the record's key. -EINVAL: the record is invalid. -EBADMSG: it was not written by a
  * member, or is another member's. -ENOKEY: it is under a collective key that is not in the
  * bundle. */
-int member_record_decode(struct member_record *ret, const char *name, const char *value, size_t len,
-	const struct bundle *bundle, struct err *err) MUST_CHECK;
+[[nodiscard]] int member_record_decode(struct member_record *ret, const char *name,
+	const char *value, size_t len, const struct bundle *bundle, struct err *err);
 
 /* The field by which a member announces that it reads attributes under confluent's names (model/db_catalog.h). */
 #define ACTIVE_READS_NAMES "reads_names"
@@ -63,8 +63,8 @@ struct active_record {
 };
 
 char *active_record_encode(const struct active_record *record);
-int active_record_decode(
-	struct active_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int active_record_decode(
+	struct active_record *ret, const char *value, size_t len, struct err *err);
 
 struct collective_record {
 	char id[BUNDLE_ID_MAX + 1];
@@ -74,7 +74,7 @@ struct collective_record {
 
 char *collective_record_encode(const struct collective_record *record);
 /* -EPROTONOSUPPORT: a newer format. */
-int collective_record_decode(
-	struct collective_record *ret, const char *value, size_t len, struct err *err) MUST_CHECK;
+[[nodiscard]] int collective_record_decode(
+	struct collective_record *ret, const char *value, size_t len, struct err *err);
 
 #endif

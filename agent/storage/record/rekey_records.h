@@ -44,17 +44,17 @@ struct rekey_item {
 
 /* Each signs the record with the key `under`. -ENOKEY: that is not in the bundle. path is relative
  * to the prefix. The caller frees *ret_json. */
-int rekey_change_encode(const struct rekey_change *record, const struct bundle *bundle,
-	char **ret_json, struct err *err) MUST_CHECK;
+[[nodiscard]] int rekey_change_encode(const struct rekey_change *record,
+	const struct bundle *bundle, char **ret_json, struct err *err);
 /* path tells the kind of record. */
-int rekey_item_encode(const struct rekey_item *record, const char *path,
-	const struct bundle *bundle, char **ret_json, struct err *err) MUST_CHECK;
+[[nodiscard]] int rekey_item_encode(const struct rekey_item *record, const char *path,
+	const struct bundle *bundle, char **ret_json, struct err *err);
 /* -EINVAL: the record is invalid. -EBADMSG: it was not written by a member, or is signed with the
  * wrong collective key. -ENOKEY: it is signed with a key that is not in the bundle. */
-int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
-	const struct bundle *bundle, struct err *err) MUST_CHECK;
-int rekey_item_decode(struct rekey_item *ret, const char *path, const char *value, size_t len,
-	const struct bundle *bundle, struct err *err) MUST_CHECK;
+[[nodiscard]] int rekey_change_decode(struct rekey_change *ret, const char *value, size_t len,
+	const struct bundle *bundle, struct err *err);
+[[nodiscard]] int rekey_item_decode(struct rekey_item *ret, const char *path, const char *value,
+	size_t len, const struct bundle *bundle, struct err *err);
 
 /* The context for wrapping a key (trust/wrap.h); the caller frees it. */
 char *rekey_context(const struct bundle *bundle, const char *key, const char *name);

@@ -46,8 +46,8 @@ bool store_sum_equal(const struct store_sum *x, const struct store_sum *y);
 
 /* ---- packing: appends a frame to b; -EMSGSIZE past b's ceiling or STORE_FRAME_MAX ---- */
 
-int store_pack_put(struct buf *b, const struct store_kv *kv) MUST_CHECK;
-int store_pack_delete(struct buf *b, const char *key, size_t key_len) MUST_CHECK;
+[[nodiscard]] int store_pack_put(struct buf *b, const struct store_kv *kv);
+[[nodiscard]] int store_pack_delete(struct buf *b, const char *key, size_t key_len);
 
 #define STORE_MARK_BYTES 136
 void store_pack_mark(
@@ -56,10 +56,10 @@ void store_pack_mark(
 /* ---- unpacking ---- */
 
 /* -EBADMSG: the mark is damaged, or of an unknown format. */
-int store_unpack_mark(struct store_mark *mark, struct store_sum *sum, const void *bytes, size_t len,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int store_unpack_mark(struct store_mark *mark, struct store_sum *sum,
+	const void *bytes, size_t len, struct err *err);
 /* Unpacks the contents of a 'P' frame; ret points into bytes. -EBADMSG: too short. */
-int store_unpack_kv(struct store_kv *ret, const void *bytes, size_t len) MUST_CHECK;
+[[nodiscard]] int store_unpack_kv(struct store_kv *ret, const void *bytes, size_t len);
 
 struct store_frame {
 	char tag;

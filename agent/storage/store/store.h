@@ -57,28 +57,28 @@ typedef int store_kv_fn(const struct store_kv *kv, void *arg);
 /* Reads the published file. Use nothing that fn was given before the result is 0: only then the whole file is
  * known to be what was written. fn NULL: only the mark is read. After an interrupted load, a child process calls fn first.
  * -ENOENT: there is no copy. -EBADMSG: the copy is damaged or another collective's. A damaged file can end the process, but only once. */
-int store_load(const char *folder, const char *collective_id, store_kv_fn *fn, void *arg,
-	struct store_mark *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int store_load(const char *folder, const char *collective_id, store_kv_fn *fn,
+	void *arg, struct store_mark *ret, struct err *err);
 
 /* True: the file begins like a copy. */
 bool store_is_file(int fd);
 /* store_load() for a file that store_save() has made, of any collective. Damage does not end the process. */
-int store_load_saved(
-	int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err) MUST_CHECK;
+[[nodiscard]] int store_load_saved(
+	int fd, store_kv_fn *fn, void *arg, struct store_mark *ret, struct err *err);
 
 /* Creates the folder if it is missing, and a new file in it. */
-int store_begin(struct store **ret, const char *folder, struct err *err) MUST_CHECK;
+[[nodiscard]] int store_begin(struct store **ret, const char *folder, struct err *err);
 /* Applies changes (frames, see store/pack.h) in one transaction. mark NULL: more changes will follow before the
  * file can be published. */
-int store_apply(struct store *store, const void *changes, size_t len, const struct store_mark *mark,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int store_apply(struct store *store, const void *changes, size_t len,
+	const struct store_mark *mark, struct err *err);
 /* Removes the file unless it was published. NULL is fine. */
 void store_close(struct store *store);
 
 DEFINE_CLEANUP(struct store *, store_close)
 
 /* Moves the published file, if there is one, to another path in its folder. That needs no free space. */
-int store_save(const char *folder, const char *path, struct err *err) MUST_CHECK;
+[[nodiscard]] int store_save(const char *folder, const char *path, struct err *err);
 /* How many bytes can still be written to the folder's file system; 0 also if that is unknown. */
 uint64_t store_room(const char *folder);
 

@@ -54,7 +54,7 @@ void admission_free(struct admission *admission);
  * call admission_wait(). */
 bool admission_ask(struct admission *admission, struct admission_ticket *ticket, size_t nodes);
 /* After 0, one of the ticket's callbacks is called. -ENOBUFS: the queue is full. */
-int admission_wait(struct admission_ticket *ticket, struct err *err) MUST_CHECK;
+[[nodiscard]] int admission_wait(struct admission_ticket *ticket, struct err *err);
 /* The change has been written, and only its answer is left. */
 void admission_answering(struct admission_ticket *ticket);
 /* The change has ended, or its client has gone. A ticket that has never asked is fine. */

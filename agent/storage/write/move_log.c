@@ -71,7 +71,7 @@ static void tally_add(struct tally *tally, const char *from, const char *to, con
 		tally->pairs = xgrow(tally->pairs, tally->n, sizeof(*tally->pairs));
 		tally->pairs[tally->n++] = wanted;
 	}
-	(void)!noderange_list_append(&tally->pairs[i].nodes, node, strlen(node));
+	(void)noderange_list_append(&tally->pairs[i].nodes, node, strlen(node));
 }
 
 /* ---- what a unit changes ---- */
@@ -179,7 +179,7 @@ static void log_add_node(struct move_log *log, const char *name)
 {
 	uint32_t number;
 
-	(void)!noderange_list_add(&log->nodes, name, strlen(name), &number);
+	(void)noderange_list_add(&log->nodes, name, strlen(name), &number);
 }
 
 /* object: "nodes/n1" or "groups/rack1". */

@@ -24,7 +24,7 @@ struct value_encoder *value_encoder_new(struct worker *worker, const struct iden
 void value_encoder_free(struct value_encoder *encoder);
 /* Returns the encoded value in *ret, which the caller frees; NULL: write op->value as it is. -EAGAIN: a hash is being
  * computed, call again after `ready`. Other errors: the text names the attribute. */
-int value_encoder_value(struct value_encoder *encoder, const struct plan_op *op, char **ret,
-	struct err *err) MUST_CHECK;
+[[nodiscard]] int value_encoder_value(
+	struct value_encoder *encoder, const struct plan_op *op, char **ret, struct err *err);
 
 #endif

@@ -867,7 +867,7 @@ static void writer_part_list_objects(const struct writer_part *part, struct buf 
 				noderange_list_add(&listed, key, (size_t)(end - key), &number) ==
 					0 &&
 				number == n)
-				(void)!buf_printf(
+				(void)buf_printf(
 					list, "%s%.*s", n ? "," : "", (int)(end - key), key);
 		}
 	}
@@ -881,7 +881,7 @@ static void writer_part_list_accounts(const struct writer_part *part, struct buf
 			const char *key = part->units[i]->ops[k].key;
 
 			if (keys_has_flag(key, strlen(key), KEYS_ACCOUNT))
-				(void)!buf_printf(list, "%s\n", key);
+				(void)buf_printf(list, "%s\n", key);
 		}
 	}
 }

@@ -192,7 +192,7 @@ START_TEST(what_is_no_order_does_no_harm)
 
 		fds[i] = net_connect_unix(path, NULL);
 		ck_assert_int_ge(fds[i], 0);
-		(void)!send(fds[i], text, strlen(text), MSG_NOSIGNAL);
+		(void)send(fds[i], text, strlen(text), MSG_NOSIGNAL);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
 		close(fds[i]);

@@ -353,13 +353,13 @@ START_TEST(each_path_gets_the_test_of_ownership)
 		if (!o->expected || !strstr(o->expected, "absolute path"))
 			continue;
 		paths++;
-		(void)!conf_check(path, true, &problems);
+		(void)conf_check(path, true, &problems);
 		for (size_t i = 0; i < problems.n; i++)
 			ck_assert_ptr_null(strstr(problems.at[i].text, "not safe"));
 		ck_assert((strstr(problems.unsafe.text, o->name) != NULL) == (geteuid() == 0));
 
 		ck_assert_int_eq(chmod(path, 0646), 0);
-		(void)!conf_check(path, true, &problems);
+		(void)conf_check(path, true, &problems);
 		for (size_t i = 0; i < problems.n; i++)
 			found |= strstr(problems.at[i].text, said) != NULL;
 		ck_assert_msg(found == (geteuid() == 0), "%s", text);

@@ -93,7 +93,7 @@ START_TEST(a_server_that_does_not_accept_is_a_timeout_of_the_connection)
 	sin.sin_port = htons((uint16_t)port);
 	for (size_t i = 0; i < ARRAY_SIZE(fillers); i++) {
 		fillers[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-		(void)!connect(fillers[i], (struct sockaddr *)&sin, sizeof(sin));
+		(void)connect(fillers[i], (struct sockaddr *)&sin, sizeof(sin));
 	}
 	snprintf(url, sizeof(url), "http://127.0.0.1:%d/who", port);
 	options.connect_timeout = 100 * USEC_PER_MSEC;

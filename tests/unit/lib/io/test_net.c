@@ -484,7 +484,7 @@ START_TEST(a_connect_that_is_not_answered_ends_at_its_deadline)
 	ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&sin, &len), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(fillers); i++) {
 		fillers[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-		(void)!connect(fillers[i], (struct sockaddr *)&sin, sizeof(sin));
+		(void)connect(fillers[i], (struct sockaddr *)&sin, sizeof(sin));
 	}
 	start = loop_now(loop);
 	connect_new("127.0.0.1", ntohs(sin.sin_port), USEC_PER_SEC);

@@ -69,8 +69,8 @@ void run_for(usec_t time);
 void leap(usec_t time);
 
 /* Sends "hello"; it is answered when that has come back. */
-int ask_with(
-	struct request *r, struct channel *channel, const char *member, struct err *err) MUST_CHECK;
+[[nodiscard]] int ask_with(
+	struct request *r, struct channel *channel, const char *member, struct err *err);
 void ask(struct request *r, unsigned from, const char *member);
 void dial(struct request *r, unsigned from, int port);
 bool first_is_over(void);

@@ -119,7 +119,7 @@ static int choose(const struct history *history, const char *label, struct buf *
 	int rc = label ? 0 : undo_find_latest(history, &caller, &latest, candidates, &err);
 
 	json_foreach (it, candidates)
-		(void)!buf_printf(
+		(void)buf_printf(
 			result, "%s%s", result->len ? " " : "", json_text(json_get(it, "label")));
 	if (rc < 0)
 		return rc;
@@ -129,7 +129,7 @@ static int choose(const struct history *history, const char *label, struct buf *
 			undo_choice_offer(&choice, entry);
 		rc = undo_choice_finish(&choice, history, &err);
 	}
-	(void)!buf_str(result, choice.label);
+	(void)buf_str(result, choice.label);
 	return rc;
 }
 

@@ -271,7 +271,7 @@ START_TEST(a_file_ends_only_one_process_and_a_sound_one_is_kept)
 	damage(i - 1);
 	ck_assert_int_eq(rename(path, loading), 0);
 	for (int start = 0; start < 2; start++) {
-		(void)!store_load(store_folder, "c0ffee", NULL, NULL, &mark, &store_err);
+		(void)store_load(store_folder, "c0ffee", NULL, NULL, &mark, &store_err);
 		ck_assert_int_eq(reread(&table), -EBADMSG);
 		ck_assert(file_exists(loading) && !file_exists(path));
 	}
