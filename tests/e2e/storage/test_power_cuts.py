@@ -337,7 +337,7 @@ class Rescue(Operation):
         return self.members[0].collective("rescue", "--yes", "--snapshot", self.snapshot)
 
     def is_done(self):
-        return self.members[0].is_active() and glob.glob(f"{self.victim.state_dir}/copy/saved-*")
+        return super().is_done() and glob.glob(f"{self.victim.state_dir}/copy/saved-*")
 
     def recover(self):
         self.repeat()
