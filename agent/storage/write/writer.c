@@ -101,7 +101,9 @@ struct writer {
 	bool freeing;
 };
 
-#define TURN_MAX     (5 * USEC_PER_MSEC)
+#define TURN_MAX (5 * USEC_PER_MSEC)
+/* For the managers of all units of a step together. A step that ends early makes a smaller transaction. */
+#define EXAMINE_MAX  (20 * USEC_PER_MSEC)
 #define WAIT	     (10 * USEC_PER_SEC)
 #define PLAN_TIMEOUT (20 * USEC_PER_SEC)
 #define CATCH_UP     (10 * USEC_PER_SEC)
@@ -768,8 +770,23 @@ static void writer_job_over(struct writer_job *job, const struct writer_part *pa
 
 /* ---- filling a transaction ---- */
 
-/* The nodes whose managers are compared between two readings of the clock, for all units together. */
-#define EXAMINED_PER_STEP 256
+/* Compares the managers of the unit's nodes, and subtracts the time from *left. True: that has run out. The clock decides,
+ * because a manager that is a long expression costs a hundred times as much as a name. */
+static bool writer_job_examine(struct writer_job *job, const struct db *db, usec_t *left)
+{
+	constexpr size_t between_readings = 8;
+	const struct loop *loop = job->writer->config.loop;
+	bool more = true;
+
+	while (more && *left > 0) {
+		const usec_t began = loop_now(loop);
+		size_t budget = between_readings;
+
+		more = move_log_examine(job->moves, db, &budget);
+		*left -= usec_min(*left, loop_now(loop) - began);
+	}
+	return more;
+}
 
 /* Adds units of the plan to the batch; ret counts them. */
 static enum plan_step writer_job_fill(
@@ -779,7 +796,7 @@ static enum plan_step writer_job_fill(
 	const struct db *db = config->db(config->arg);
 	const struct history_entry *entry = plan_history(job->plan);
 	size_t entries = entry ? 1 + (entry->with != NULL) : 0;
-	size_t budget = EXAMINED_PER_STEP;
+	usec_t to_examine = EXAMINE_MAX;
 	struct err err = {""};
 	int rc;
 
@@ -798,7 +815,7 @@ static enum plan_step writer_job_fill(
 		}
 		if (job->moves && !held)
 			move_log_begin(job->moves, db, unit);
-		if (job->moves && move_log_examine(job->moves, db, &budget)) {
+		if (job->moves && writer_job_examine(job, db, &to_examine)) {
 			job->held = unit;
 			return PLAN_MORE;
 		}
