@@ -22,6 +22,8 @@ RESOURCES = {
     SYSTEM: {"PowerState": "On", "Links": {"ManagedBy": [{"@odata.id": MANAGER}]},
              "Oem": {"Lenovo": {"FrontPanelUSB": {}}}},
     MANAGER: {"Id": "1"},
+    # Confluent 4 logs in to that vendor's web interface before each update.
+    "/api/login": {"access_token": "token"},
     f"{ROOT}/UpdateService": {"HttpPushUri": "/image", "HttpPushUriTargetsBusy": False},
     "/image": {"@odata.id": TASK, "TaskMonitor": TASK},
     TASK: {"TaskState": "Completed", "PercentComplete": 100, "Messages": []},
