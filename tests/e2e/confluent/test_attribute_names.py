@@ -6,6 +6,7 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.confluent.real import is_older_than
+from harness.deployment.installer import Installer, arm
 from harness.member.backup import change_key, collective, load
 
 SOURCE = """node = {
@@ -85,3 +86,19 @@ def test_each_attribute_of_the_installed_confluent_reaches_it_under_its_name(new
     assert ("net.lease_time" in listed) != is_older_than(4, 0)
     for name in values:
         assert [found for found in server.state()["nodes"]["n1"] if found.endswith(name)] == [name] * (name in listed)
+
+
+@pytest.mark.real_confluent
+def test_a_node_reads_its_settings_and_not_the_initial_password_of_its_bmc(new_site, tmp_path):
+    """Confluent hides an attribute from the node only by the beginning of its name."""
+    site, folder = new_site().start(1), str(tmp_path / "dump")
+    server, = site.servers
+    site.run("nodedefine n1 net.lease_time=3600 secret.initialhardwaremanagementpassword=hunter2")
+    collective(server.agent, "dump", folder, "--unprotected")
+    site.run("noderemove n1")
+    collective(server.agent, "restore", folder, "--merge", "--yes")
+    arm(site, "n1")
+    key = wait_until(lambda: Installer("n1", None).new_key(server), "n1 to get a key")
+    mine = server.control("my_attributes", "n1", key)
+    assert mine["deployment.pendingprofile"] == "tiny" and "hunter2" not in str(mine)
+    assert mine.get("net.lease_time") == (None if is_older_than(4, 0) else "3600")

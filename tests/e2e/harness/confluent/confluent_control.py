@@ -177,6 +177,11 @@ class Control:
     def request(self, node, key, step):
         return self.status(self.begin_request(node, key, step))
 
+    def my_attributes(self, node, key):
+        headers = {"CONFLUENT_APIKEY": key, "Accept": "application/json"}
+        with contextlib.closing(self.send_request(node, "myattribs", headers)) as connection:
+            return json.load(connection.getresponse())
+
     def register(self, node, hashed, token):
         proof = base64.b64encode(hmac.digest(token.encode(), hashed.encode(), "sha256")).decode()
         return self.status(self.send_request(node, "registerapikey", {"CONFLUENT_CRYPTHMAC": proof}, hashed))
