@@ -1,8 +1,8 @@
 """The fixtures and marks of all end-to-end tests.
 
-`new_site` makes a Site (harness/site.py) for one test, and `shared_site` for all tests of a file, which leave it as they
-found it. `each_etcd` and `shared_etcd` run their tests with both kinds of etcd. `world`, `world3`, `pair` and `trio` are
-ready-made, with an external etcd and without confluent."""
+`new_site` makes a Site (harness/site.py) for one test, and `shared_site` for all tests of a file, which leave it as
+they found it. `each_etcd` and `shared_etcd` run their tests with both kinds of etcd, and `any_etcd` leaves the second
+to the slow tests. `world`, `world3`, `pair` and `trio` are ready-made, with an external etcd and without confluent."""
 
 import collections
 import contextlib
@@ -140,8 +140,8 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         shared = item.get_closest_marker("shared")
         piece = item.path.stem if shared else item.nodeid
-        if "shared_etcd" in item.fixturenames:
-            piece += "-" + type(item.callspec.params["shared_etcd"]).__name__
+        for name in {"shared_etcd", "any_etcd"} & set(item.fixturenames):
+            piece += "-" + type(item.callspec.params[name]).__name__
         if shared:
             item.add_marker(pytest.mark.xdist_group(piece))
         pieces[item] = piece
@@ -202,6 +202,12 @@ def each_etcd(request):
 @pytest.fixture(scope="module", params=ETCDS)
 def shared_etcd(request):
     """For shared_site(etcd=shared_etcd)."""
+    return request.param
+
+
+@pytest.fixture(scope="module", params=[ETCDS[0], pytest.param(External(), id="external", marks=pytest.mark.slow)])
+def any_etcd(request):
+    """As `shared_etcd`, for tests that hardly depend on the kind."""
     return request.param
 
 

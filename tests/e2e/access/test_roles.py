@@ -142,8 +142,8 @@ def create(site, area, name, role):
 
 
 @pytest.fixture(scope="module", name="site")
-def make_site(shared_site, shared_etcd):
-    site = shared_site(etcd=shared_etcd, confluent=followers(add_accounts), api={"read_group": "nogroup"})
+def make_site(shared_site, any_etcd):
+    site = shared_site(etcd=any_etcd, confluent=followers(add_accounts), api={"read_group": "nogroup"})
     if not CONFLUENT:
         # The stand-in is like a confluent that was started before the rules were written.
         site.confluents.complaint = "failure:(?!.*role .* is unknown)|Traceback"

@@ -36,15 +36,15 @@ def start(site):
 
 
 @pytest.fixture(scope="module", name="site")
-def make_site(shared_site, shared_etcd):
-    return start(shared_site(etcd=shared_etcd))
+def make_site(shared_site, any_etcd):
+    return start(shared_site(etcd=any_etcd))
 
 
 @pytest.fixture(scope="module", name="stand_ins")
-def make_stand_ins(shared_site, shared_etcd, request):
+def make_stand_ins(shared_site, any_etcd, request):
     if not CONFLUENT:
         return request.getfixturevalue("site")
-    return start(shared_site(etcd=shared_etcd, confluent=StandIns()))
+    return start(shared_site(etcd=any_etcd, confluent=StandIns()))
 
 
 @contextlib.contextmanager

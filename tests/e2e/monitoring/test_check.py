@@ -61,8 +61,8 @@ def start(make_site, etcd, **kwargs):
 
 
 @pytest.fixture(name="shared", scope="module")
-def make_shared(shared_site, shared_etcd):
-    return start(shared_site, shared_etcd)
+def make_shared(shared_site, any_etcd):
+    return start(shared_site, any_etcd)
 
 
 @pytest.fixture(name="dep")
@@ -72,8 +72,8 @@ def make_site(shared):
 
 
 @pytest.fixture(name="shared_stand_ins", scope="module")
-def make_shared_stand_ins(shared_site, shared_etcd, request):
-    return start(shared_site, shared_etcd, real=False) if CONFLUENT else request.getfixturevalue("shared")
+def make_shared_stand_ins(shared_site, any_etcd, request):
+    return start(shared_site, any_etcd, real=False) if CONFLUENT else request.getfixturevalue("shared")
 
 
 @pytest.fixture(name="stand_ins")
