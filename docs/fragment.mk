@@ -21,7 +21,8 @@ dist_reference_DATA = docs/reference/etcd.md docs/reference/findings.md docs/ref
 internalsdir = $(docdir)/internals
 dist_internals_DATA = docs/internals/architecture.md docs/internals/source.md docs/internals/dependencies.md \
 	docs/internals/decisions.md docs/internals/failover-rules.md \
-	docs/internals/following-rules.md docs/internals/versions.md
+	docs/internals/following-rules.md docs/internals/versions.md docs/internals/member-protocol.md \
+	docs/internals/records.md
 
 # The agent prints the tables in docs/reference/states.md and docs/reference/findings.md; tests/lint/docs.sh reports outdated ones.
 .PHONY: regen-docs
