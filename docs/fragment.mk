@@ -22,7 +22,7 @@ internalsdir = $(docdir)/internals
 dist_internals_DATA = docs/internals/architecture.md docs/internals/source.md docs/internals/dependencies.md \
 	docs/internals/decisions.md docs/internals/failover-rules.md \
 	docs/internals/following-rules.md docs/internals/versions.md docs/internals/member-protocol.md \
-	docs/internals/records.md
+	docs/internals/records.md docs/internals/maintenance-rules.md
 
 # The agent prints the tables in docs/reference/states.md and docs/reference/findings.md; tests/lint/docs.sh reports outdated ones.
 .PHONY: regen-docs
