@@ -105,5 +105,6 @@ def test_the_playbook_reboots_all_servers_without_force(room, ansible):
     for server in room.servers.values():
         server.run("touch", "/run/reboot-required")
     text = play(ansible, room, "[collective]\nmgt3\nmgt2\nmgt1\n", boot, on_output=on_output)
-    assert sorted(rebooted) == list(room.NAMES) and "10 of 11 consoles are not connected" in text
+    assert sorted(rebooted) == list(room.NAMES)
+    assert "consoles" not in text, "a rack that is dark for all members is no reason to warn of a move"
     assert repeat(room.servers["mgt1"], "nodedeploy n1") == "n1: completed: el\n"
