@@ -545,8 +545,9 @@ static struct restore *restore_find_session(struct command *cmd, const json *mes
 	return NULL;
 }
 
-static void restore_add(struct command *cmd, const json *message)
+static void restore_add(struct command *cmd)
 {
+	const json *message = cmd->message;
 	struct restore *r = restore_find_session(cmd, message);
 	const char *kind = r ? command_argument(cmd, message, "kind") : NULL;
 	const json *objects, *it;
@@ -555,7 +556,7 @@ static void restore_add(struct command *cmd, const json *message)
 	bool account = text_eq(kind, "user") || text_eq(kind, "usergroup");
 	usec_t age;
 
-	if (!kind)
+	if (!kind || (r->mode == BACKUP_ADD && command_awaits_current(cmd, restore_add)))
 		return;
 	r->reader.db = r->mode == BACKUP_ADD ? command_current_db(r->env, &age, &err)
 					     : command_db(cmd, NULL);
@@ -981,7 +982,7 @@ void command_restore(struct command *cmd, const json *message)
 	if (text_eq(step, "begin") || text_eq(step, "snapshot"))
 		command_when_current(cmd, restore_begin);
 	else if (text_eq(step, "add"))
-		restore_add(cmd, message);
+		restore_add(cmd);
 	else if (text_eq(step, "commit"))
 		restore_commit(cmd, message);
 	else if (text_eq(step, "await"))

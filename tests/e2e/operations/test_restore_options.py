@@ -176,6 +176,18 @@ def test_a_member_that_is_behind_is_awaited(world):
     assert second.run("nodelist") == "last\n"
 
 
+def test_an_import_waits_for_a_cache_that_has_lost_its_watch(world):
+    member, _ = world.found()
+    session = member.ask("restore", step="begin", mode="add")["session"]
+    member.network("delay", 0.3)
+    member.cut()
+    member.process.wait_for_line("the registry may be out of date")
+    member.ask("restore", step="add", session=session, kind="node", objects=[{"name": "n1", "entry": {}}])
+    member.network("pass")
+    member.ask("restore", step="commit", session=session)
+    assert member.run("nodelist") == "n1\n"
+
+
 def test_a_dry_run_on_a_new_server_makes_no_database(new_site, mgt1, tmp_path):
     folder = dump(mgt1, tmp_path, "--unprotected")
     new = new_site(confluent=None).agent("new", name="new")
