@@ -309,8 +309,10 @@ class Migrate(Operation):
 
     def is_done(self):
         built_in = self.site.hosting.built_in
-        if len(built_in.client.list(self.site.key("active/"))) == self.size:
-            self.site.cluster = built_in
+        # After an early cut there is no built-in etcd, or it does not run.
+        with contextlib.suppress(OSError):
+            if built_in.members and len(built_in.client.list(self.site.key("active/"))) == self.size:
+                self.site.cluster = built_in
         return self.site.cluster is built_in
 
     def recover(self):
