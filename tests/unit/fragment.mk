@@ -47,6 +47,7 @@ include tests/unit/confluent/barrier/fragment.mk
 include tests/unit/monitoring/web/fragment.mk
 include tests/unit/confluent/apikey/fragment.mk
 include tests/unit/confluent/installers/fragment.mk
+include tests/unit/confluent/consolelog/fragment.mk
 include tests/unit/confluent/probe/fragment.mk
 include tests/unit/confluent/follow/fragment.mk
 include tests/unit/monitoring/check/fragment.mk

@@ -116,7 +116,8 @@ static void lines_apply_short(struct log_lines *l, unsigned char c)
 		l->parameters[0] = l->parameters[1] = 0;
 		l->parameter = 0;
 		break;
-	case ']':
+	case ']': /* a string for the terminal follows, such as a title or a query */
+	case 'P':
 		l->escape = ESCAPE_OSC;
 		break;
 	case '7': /* save the cursor */

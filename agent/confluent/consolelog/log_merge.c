@@ -193,12 +193,13 @@ static void source_pop(struct merge_source *s)
 		s->announced--;
 }
 
+/* Servers that were cloned from one image have the same ids for logs that have grown apart. */
 static void merge_pop_repeats(struct log_merge *merge, const struct merge_source *of)
 {
 	for (size_t i = 0; i < merge->n && of->log; i++) {
 		struct merge_source *s = &merge->sources[i];
 
-		if (s == of || s->log != of->log || s->place != of->place ||
+		if (s == of || s->log != of->log || s->place != of->place || s->at != of->at ||
 			!text_eq(s->line, of->line))
 			continue;
 		source_pop(s);

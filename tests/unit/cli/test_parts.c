@@ -20,7 +20,6 @@
 #include "cli/members/all_path.h"
 #include "cli/nodes/assign.h"
 #include "cli/nodes/selection.h"
-#include "consolelog/log_lines.h"
 #include "tests/lib/fixture.h"
 #include "tests/lib/suite.h"
 
@@ -649,32 +648,6 @@ START_TEST(yaml_keeps_the_characters_that_are_meant)
 }
 END_TEST
 
-static const struct {
-	const char *data, *lines;
-} consoles[] = {
-	{"# rebp\b\033[Ko\b \boot\a\r\n", "# reboot\n"},
-	{"# é\b \bct x\b\b\b\033[1@a\033[2C\033[Py\n", "# cat y\n"},
-	{"\033[9;1Hin 15 s\033[9;4H14\033[9;4H13", "in 15 s\nin 14 s\nin 13 s\n"},
-	{"error\033[2K\033[Gpanic\033[2Jboot\r\033[Kup", "error\npanic\nboot\nup\n"},
-	{"\0337\033[999;99999999999H\033[6n\0338login:", "login:\n"},
-};
-
-static void on_line(int64_t at UNUSED, const char *text, void *arg)
-{
-	ck_assert_int_eq(buf_printf(arg, "%s\n", text), 0);
-}
-
-START_TEST(corrections_are_applied_but_no_message_is_overwritten)
-{
-	CLEANUP(buf_done) struct buf text = BUF_INIT(1024);
-	struct log_lines lines = {.row = {.emit = on_line, .arg = &text}};
-
-	log_lines_add(&lines, 0, consoles[_i].data, strlen(consoles[_i].data));
-	log_lines_flush(&lines);
-	ck_assert_str_eq(buf_cstr(&text), consoles[_i].lines);
-}
-END_TEST
-
 static Suite *suite(void)
 {
 	Suite *s = suite_create("cli_parts");
@@ -704,8 +677,6 @@ static Suite *suite(void)
 	tcase_add_loop_test(texts, yaml_that_cannot_be_read_is_refused, 0, ARRAY_SIZE(bad_yaml));
 	tcase_add_loop_test(
 		texts, yaml_keeps_the_characters_that_are_meant, 0, ARRAY_SIZE(yaml_values));
-	tcase_add_loop_test(texts, corrections_are_applied_but_no_message_is_overwritten, 0,
-		ARRAY_SIZE(consoles));
 	suite_add_tcase(s, names);
 	suite_add_tcase(s, texts);
 	suite_add_tcase(s, assign);

@@ -1,0 +1,1 @@
+UNIT_TESTS += %D%/test_lines %D%/test_merge %D%/test_reader
