@@ -39,6 +39,7 @@
 #define START_RATE    (1 << 20) /* bytes of its database for which etcd gets another second */
 #define START_PAUSE   (5 * USEC_PER_SEC)
 #define REJECTED      "data.restoring" /* see supervisor/restorer.c */
+#define CORRECTING    "correcting the deployment state in the older data"
 
 struct rescue {
 	struct rescue_config config;
@@ -303,25 +304,28 @@ static void rescue_on_noted(int rc UNUSED, const char *why UNUSED, void *arg)
 	rescue_go_on(r);
 }
 
-static void rescue_on_recovered(bool forked UNUSED, void *arg)
+static void rescue_on_recovered(int rc, const char *why, bool forked UNUSED, void *arg)
 {
 	struct rescue *r = arg;
-	struct writes *writes = writes_new();
+	struct writes *writes;
 
 	rescue_end_recovery(r);
-	loop_timer_at(r->timer, USEC_NEVER);
+	/* etcd stays at its hidden address. The next attempt starts it again if it has failed. */
+	if (rc < 0) {
+		rescue_wait(r, "the data was restored, but its nodes can't be disarmed", why);
+		return;
+	}
 	r->plan.recovered = true;
+	writes = writes_new();
 	rescue_plan_write(writes, &r->plan, r->config.rt->conf->paths.config_dir);
 	r->job = worker_write(r->config.rt->worker, writes, rescue_on_noted, r);
 }
 
-/* The recovery tries again by itself, until the timer begins with the start of etcd. */
 static void rescue_on_recovery_failed(const char *why, void *arg)
 {
 	struct rescue *r = arg;
 
-	if (loop_timer_due(r->timer) == USEC_NEVER)
-		rescue_wait(r, "the data was restored, but its nodes can't be disarmed", why);
+	err_set(&r->step, 0, CORRECTING ", after an error: %s", why);
 }
 
 static void rescue_recover(struct rescue *r)
@@ -344,7 +348,7 @@ static void rescue_recover(struct rescue *r)
 		.arg = r,
 	};
 
-	rescue_say(r, "correcting the deployment state in the older data");
+	rescue_say(r, CORRECTING);
 	r->recovery = recovery_new(&config);
 }
 
@@ -497,7 +501,6 @@ static void rescue_on_timer(void *arg)
 {
 	struct rescue *r = arg;
 
-	rescue_end_recovery(r);
 	if (r->rc == 0)
 		rescue_go_on(r);
 	else if (r->rejects)

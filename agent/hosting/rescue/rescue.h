@@ -14,7 +14,7 @@
  *    removed.
  *
  * If the data can't be restored, fail the check, or the lost servers are back before the new etcd takes writes, everything becomes as it
- * was. If etcd can't be started afterwards, that is tried again
+ * was. If etcd can't be started afterwards, or the correction gives up, `waits` reports that. The step is tried again
  * and again, until it works, another snapshot is restored, or another member's rescue has been completed.
  */
 #ifndef RESCUE_RESCUE_H

@@ -221,6 +221,8 @@ const char *member_trouble(struct member *m)
 	else if (m->failure && !(member_quorum(m) && member_settled(m)))
 		text = xasprintf("%s%s", m->failure,
 			member_foreign(m) ? "; if that is intended, run: collective adopt" : "");
+	else
+		text = xstrdup_null(watch_session_trouble(m->session));
 	free(m->trouble);
 	m->trouble = text;
 	return text;

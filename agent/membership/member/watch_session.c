@@ -26,7 +26,8 @@ struct watch_session {
 	struct replica *replica;
 	struct watch_dispatch *dispatch;
 	struct recovery *recovery;
-	json *notes;		/* of the recovery */
+	json *notes; /* of the recovery */
+	char *trouble; /* why the last one has given up; NULL: none has, or a later one has succeeded */
 	struct etcd_sync *sync; /* NULL while the copy is being loaded, and during the recovery */
 	bool has_view;		/* the core has got its first view */
 	bool listed_own;	/* the current listing contains this member's record */
@@ -373,11 +374,25 @@ static void watch_session_follow(struct watch_session *s)
 	s->sync = etcd_sync_new(s->config.etcd, s->config.rt->loop, &sync, &sync_ops, s);
 }
 
-static void watch_session_on_recovered(bool forked, void *arg)
+static void watch_session_recover(struct watch_session *s);
+
+/* To follow etcd after a recovery has given up would hand the older data to confluent. To stop would keep this member away
+ * when etcd works again. So it reports the cause, and begins anew. */
+static void watch_session_on_recovered(int rc, const char *why, bool forked, void *arg)
 {
 	struct watch_session *s = arg;
 
 	recovery_free(TAKE(s->recovery));
+	free(TAKE(s->trouble));
+	if (rc < 0) {
+		s->trouble =
+			xasprintf("inactive until it has made sure that older data in etcd arm "
+				  "no node: %s; it keeps trying",
+				why);
+		report_change(s->report, true, s->trouble);
+		watch_session_recover(s);
+		return;
+	}
 	if (forked)
 		replica_set_outdated(s->replica);
 	watch_session_follow(s);
@@ -391,10 +406,8 @@ static void watch_session_on_recovery_failed(const char *why, void *arg)
 	report_change(s->report, true, text);
 }
 
-/* An etcd that this member has not followed may have older data than the copy, in which installed nodes are armed. */
-static void watch_session_on_loaded(const char *failure, void *arg)
+static void watch_session_recover(struct watch_session *s)
 {
-	struct watch_session *s = arg;
 	const struct recovery_config recovery = {
 		.loop = s->config.rt->loop,
 		.disk = s->config.rt->disk,
@@ -409,6 +422,14 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 		.arg = s,
 	};
 
+	s->recovery = recovery_new(&recovery);
+}
+
+/* An etcd that this member has not followed may have older data than the copy, in which installed nodes are armed. */
+static void watch_session_on_loaded(const char *failure, void *arg)
+{
+	struct watch_session *s = arg;
+
 	if (failure)
 		log_debug("store", "%s", failure);
 	else
@@ -419,7 +440,7 @@ static void watch_session_on_loaded(const char *failure, void *arg)
 	}
 	log_info("store",
 		"the cache on disk may belong to another etcd cluster: reloading all keys");
-	s->recovery = recovery_new(&recovery);
+	watch_session_recover(s);
 }
 
 static void watch_session_on_list_again(const char *reason, void *arg)
@@ -534,6 +555,7 @@ void watch_session_free(struct watch_session *s)
 		return;
 	recovery_free(s->recovery);
 	json_free(s->notes);
+	free(s->trouble);
 	replica_free(s->replica);
 	etcd_sync_free(s->sync);
 	watch_dispatch_free(s->dispatch);
@@ -552,6 +574,11 @@ struct replica *watch_session_replica(struct watch_session *s)
 const json *watch_session_recovered(const struct watch_session *s)
 {
 	return s->sync ? s->notes : NULL;
+}
+
+const char *watch_session_trouble(const struct watch_session *s)
+{
+	return s->trouble;
 }
 
 void watch_session_status(const struct watch_session *s, struct etcd_sync_status *ret)

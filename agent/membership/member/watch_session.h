@@ -13,6 +13,7 @@
  * - No copy: everything is listed from etcd.
  * - The copy is of another etcd cluster, or etcd has compacted its revision: everything is listed,
  *   and the copy stays readable until then.
+ * - Older data can't be corrected (copy/recovery.h): the session does not follow etcd, and tries again.
  * - etcd was rolled back: member/cluster_identity.h puts the member on hold. The session follows
  *   etcd no longer, and the snapshot stays readable.
  * - This member's record is deleted: the copy stays as it was at the deletion until the record is
@@ -58,6 +59,8 @@ void watch_session_free(struct watch_session *session);
 struct replica *watch_session_replica(struct watch_session *session);
 /* Returns the array of recovery_config.notes; NULL: the recovery has not ended yet. */
 const json *watch_session_recovered(const struct watch_session *session);
+/* Returns why the recovery has missed its deadline, with the remedy; NULL: it has not, or has succeeded since. */
+const char *watch_session_trouble(const struct watch_session *session);
 /* As etcd_sync_status(), but revision and current_at are 0 until the core has got its first
  * view. */
 void watch_session_status(const struct watch_session *session, struct etcd_sync_status *ret);

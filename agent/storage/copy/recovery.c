@@ -1,11 +1,13 @@
 #include "config.h"
 #include "copy/recovery.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "copy/recovery_core.h"
 #include "copy/replica.h"
 #include "etcd/client.h"
 #include "etcd/sync.h"
@@ -23,13 +25,14 @@
 
 #define RETRY		 (250 * USEC_PER_MSEC)
 #define ERROR_PAUSE	 USEC_PER_SEC
-#define TAKE_OVER	 (30 * USEC_PER_SEC)
+#define LISTING_POLL	 USEC_PER_SEC
 #define PROFILES_POLL	 (50 * USEC_PER_MSEC)
 #define PROFILES_TIMEOUT (10 * USEC_PER_SEC)
 #define SLICE		 (4 * USEC_PER_MSEC)
 #define CALL_TIMEOUT	 (10 * USEC_PER_SEC)
 #define OBJECT_OPS	 16	    /* more than there are attributes of deployment state */
 #define OBJECT_BYTES	 (64 << 10) /* a batch keeps this much room for the next object */
+#define REMEDY		 "Check etcd's log, its free space and the network"
 
 /* The reads of the first transaction, in their order. */
 enum { READ_COLLECTIVE, READ_MEMBER, READ_WRITES, READ_FORK, READ_RESCUED, READ_ORIGIN, READS };
@@ -47,6 +50,7 @@ struct listed_user {
 struct pass {
 	struct etcd_sync *sync;
 	struct db *data;
+	size_t keys; /* that the listing has delivered */
 	bool listed;
 	bool searches; /* no record says where the histories part, so the listing has to show it */
 	const char *oldest[ARRAY_SIZE(journals)]; /* the first key that the cache has in each */
@@ -66,21 +70,16 @@ struct recovery {
 	struct loop_timer *timer;
 	void (*next)(struct recovery *r);
 	struct etcd_call *call;
-	usec_t began, waits_since;
-	bool forked;
-	struct fork_facts etcd, cache;
-	struct fork_record fork; /* as this attempt writes it */
-	int64_t fork_mod;
+	struct recovery_core core;
+	usec_t began;	  /* the wait for the profiles */
 	int64_t revision; /* of the last transaction */
-	bool uses_cache;
-	enum carryover_trust trust;
-	int64_t shared;
+	struct err why;	  /* it has given up */
 	struct pass pass;
 };
 
 static void recovery_probe(struct recovery *r);
 static void recovery_fill(struct recovery *r);
-static void recovery_judge_listing(struct recovery *r);
+static void recovery_take_step(struct recovery *r, enum recovery_step step);
 
 /* ---- steps ---- */
 
@@ -99,7 +98,37 @@ static void recovery_on_timer(void *arg)
 
 static void recovery_end(struct recovery *r)
 {
-	r->config.done(r->forked, r->config.arg);
+	r->config.done(0, "", r->core.forked, r->config.arg);
+}
+
+static void recovery_give_up(struct recovery *r)
+{
+	const struct err why = r->why;
+
+	r->config.done(-ETIMEDOUT, why.text, false, r->config.arg);
+}
+
+static void recovery_on_error(struct recovery *r, const char *why)
+{
+	if (recovery_core_failed(&r->core, loop_now(r->config.loop))) {
+		err_set(&r->why, 0, "requests to etcd keep failing (%s). " REMEDY, why);
+		recovery_after(r, 0, recovery_give_up);
+		return;
+	}
+	recovery_after(r, ERROR_PAUSE, recovery_probe);
+	r->config.failed(why, r->config.arg);
+}
+
+static void recovery_on_conflict(struct recovery *r)
+{
+	if (recovery_core_failed(&r->core, loop_now(r->config.loop))) {
+		err_set(&r->why, 0,
+			"nodes or users change faster than they can be corrected. Pause the "
+			"commands that change them");
+		recovery_after(r, 0, recovery_give_up);
+		return;
+	}
+	recovery_after(r, RETRY, recovery_probe);
 }
 
 static char *recovery_key(const struct recovery *r, const char *key)
@@ -115,7 +144,7 @@ static void recovery_commit(struct recovery *r, const struct etcd_txn *txn, etcd
 	r->call = etcd_commit(r->config.etcd, txn, &options, done, r);
 }
 
-/* False: it begins again. */
+/* False: it begins again, or gives up. */
 static bool recovery_succeeded(struct recovery *r, const struct etcd_result *result)
 {
 	r->call = NULL;
@@ -123,12 +152,12 @@ static bool recovery_succeeded(struct recovery *r, const struct etcd_result *res
 		r->revision = result->reply->header.revision;
 		return true;
 	}
-	if (result->outcome == ETCD_COMPARE_FAILED || result->rebuild) {
+	if (result->rebuild)
 		recovery_after(r, RETRY, recovery_probe);
-		return false;
-	}
-	recovery_after(r, ERROR_PAUSE, recovery_probe);
-	r->config.failed(result->text, r->config.arg);
+	else if (result->outcome == ETCD_COMPARE_FAILED)
+		recovery_on_conflict(r);
+	else
+		recovery_on_error(r, result->text);
 	return false;
 }
 
@@ -136,9 +165,9 @@ static void recovery_write_fork(struct recovery *r, etcd_done_fn *done)
 {
 	CLEANUP(etcd_txn_freep) struct etcd_txn *txn = etcd_txn_new();
 	CLEANUP(freep) char *key = recovery_key(r, KEY_ETCD_FORK);
-	CLEANUP(freep) char *value = fork_record_encode(&r->fork);
+	CLEANUP(freep) char *value = fork_record_encode(&r->core.fork);
 
-	etcd_txn_if_mod(txn, key, ETCD_EQUAL, r->fork_mod);
+	etcd_txn_if_mod(txn, key, ETCD_EQUAL, r->core.fork_mod);
 	etcd_txn_put(txn, ETCD_THEN, key, value, strlen(value), 0);
 	recovery_commit(r, txn, done);
 }
@@ -235,10 +264,10 @@ static struct carryover recovery_rule(struct recovery *r, struct comeback_held *
 {
 	return (struct carryover){
 		.data = r->pass.data,
-		.cache = r->uses_cache ? replica_db(r->config.cache) : NULL,
-		.trust = r->trust,
-		.settled = r->fork.settled,
-		.shared = r->shared,
+		.cache = r->core.uses_cache ? replica_db(r->config.cache) : NULL,
+		.trust = r->core.trust,
+		.settled = r->core.fork.settled,
+		.shared = r->core.shared,
 		.is_diskless = recovery_is_diskless,
 		.change = recovery_on_write,
 		.held = held,
@@ -266,14 +295,14 @@ static void recovery_add_user(struct recovery *r, const struct listed_user *user
 {
 	CLEANUP(freep) char *mark = user_secrets_revoked_key(text_after(user->key, KEY_USERS));
 	const struct store_kv *revocation = replica_get(r->config.cache, mark);
-	const bool lost = revocation && revocation->mod_revision > r->shared;
-	const bool changed = r->fork.settled && user->mod > r->fork.settled;
+	const bool lost = revocation && revocation->mod_revision > r->core.shared;
+	const bool changed = r->core.fork.settled && user->mod > r->core.fork.settled;
 	const struct store_kv *cached = changed ? NULL : replica_get(r->config.cache, user->key);
 	CLEANUP(freep) char *key = recovery_key(r, user->key);
 	CLEANUP(freep) char *sealed = NULL;
 	bool revoked;
 
-	if (!r->uses_cache || (changed && !lost))
+	if (!r->core.uses_cache || (changed && !lost))
 		return;
 	sealed = user_secrets_keep_sealed(r->config.identity->bundle, user->key, user->sealed,
 		cached ? cached->value : NULL, &revoked);
@@ -317,8 +346,12 @@ static void recovery_on_closed(const struct etcd_result *result, void *arg)
 
 static void recovery_on_batch(const struct etcd_result *result, void *arg)
 {
-	if (recovery_succeeded(arg, result))
-		recovery_after(arg, 0, recovery_fill);
+	struct recovery *r = arg;
+
+	if (!recovery_succeeded(r, result))
+		return;
+	recovery_core_wrote(&r->core);
+	recovery_after(r, 0, recovery_fill);
 }
 
 static void recovery_fill(struct recovery *r)
@@ -331,7 +364,7 @@ static void recovery_fill(struct recovery *r)
 		CLEANUP(freep) char *key = recovery_key(r, KEY_ETCD_FORK);
 
 		p->txn = etcd_new_batch(r->config.etcd);
-		etcd_txn_if_mod(p->txn, key, ETCD_EQUAL, r->fork_mod);
+		etcd_txn_if_mod(p->txn, key, ETCD_EQUAL, r->core.fork_mod);
 	}
 	while (p->at < p->n_nodes + p->n_groups + p->n_users &&
 		(!etcd_txn_writes(p->txn) || etcd_txn_fits(p->txn, 2, OBJECT_OPS, OBJECT_BYTES))) {
@@ -346,9 +379,7 @@ static void recovery_fill(struct recovery *r)
 		recovery_commit(r, full, recovery_on_batch);
 		return;
 	}
-	r->fork.open = false;
-	if (!r->fork.settled)
-		r->fork.settled = r->revision;
+	recovery_core_close(&r->core, db_revision(p->data), r->revision);
 	recovery_write_fork(r, recovery_on_closed);
 }
 
@@ -413,6 +444,7 @@ static void recovery_on_begin(int64_t revision UNUSED, void *arg)
 	db_free(r->pass.data);
 	r->pass.data = db_new(random_u64());
 	r->pass.foreign = 0;
+	r->pass.keys = 0;
 	pass_forget_users(&r->pass);
 }
 
@@ -444,6 +476,7 @@ static void recovery_on_kv(const struct etcd_kv *kv, void *arg)
 
 	if (r->pass.listed || !key)
 		return;
+	r->pass.keys++;
 	if (db_is_ours(key, len))
 		(void)db_put(
 			r->pass.data, key, len, kv->value, kv->value_len, kv->mod_revision, NULL);
@@ -457,7 +490,7 @@ static void recovery_listed(struct recovery *r)
 {
 	etcd_sync_free(TAKE(r->pass.sync));
 	if (r->pass.searches)
-		recovery_judge_listing(r);
+		recovery_take_step(r, recovery_core_searched(&r->core, r->pass.foreign));
 	else
 		recovery_await_profiles(r);
 }
@@ -485,6 +518,18 @@ static void recovery_on_lost(const char *reason UNUSED, void *arg UNUSED)
 {
 }
 
+/* etcd/sync.h retries without end, and reports no failure of a first listing. */
+static void recovery_poll_listing(struct recovery *r)
+{
+	if (!recovery_core_is_stalled(&r->core, loop_now(r->config.loop), r->pass.keys)) {
+		recovery_after(r, LISTING_POLL, recovery_poll_listing);
+		return;
+	}
+	err_set(&r->why, 0, "the listing of etcd's keys has timed out. " REMEDY);
+	recovery_end_pass(r);
+	recovery_give_up(r);
+}
+
 static void recovery_list(struct recovery *r)
 {
 	static const struct etcd_sync_ops ops = {.begin = recovery_on_begin,
@@ -496,6 +541,7 @@ static void recovery_list(struct recovery *r)
 		.lost = recovery_on_lost};
 	const struct etcd_sync_config config = {.prefix = r->config.prefix, .seed = random_u64()};
 
+	recovery_after(r, LISTING_POLL, recovery_poll_listing);
 	r->pass.sync = etcd_sync_new(r->config.etcd, r->config.loop, &config, &ops, r);
 }
 
@@ -505,7 +551,7 @@ static void recovery_on_opened(const struct etcd_result *result, void *arg)
 
 	if (!recovery_succeeded(r, result))
 		return;
-	r->fork_mod = r->revision;
+	recovery_core_opened(&r->core, r->revision);
 	if (r->pass.listed)
 		recovery_await_profiles(r);
 	else
@@ -513,83 +559,6 @@ static void recovery_on_opened(const struct etcd_result *result, void *arg)
 }
 
 /* ---- whether there is work ---- */
-
-/* Writes r->fork as open. */
-static void recovery_open(struct recovery *r)
-{
-	const struct fork_record *there = &r->etcd.fork;
-	const struct fork_place source = r->fork.source;
-
-	r->fork.known = source;
-	if (r->uses_cache && fork_place_compare(r->cache.place, source) > 0)
-		r->fork.known = r->cache.place;
-	r->fork.open = true;
-	r->fork_mod = r->etcd.fork_mod;
-	r->shared = r->cache.place.generation == source.generation ? source.revision : 0;
-	/* Members with equal caches write the same, and need not take the work from each other. */
-	if (there->open && there->generation == r->fork.generation &&
-		fork_place_compare(there->known, r->fork.known) == 0)
-		recovery_list(r);
-	else
-		recovery_write_fork(r, recovery_on_opened);
-}
-
-static void recovery_judge_rescue(struct recovery *r)
-{
-	const int64_t generation = fork_generation(r->config.epoch);
-	const struct fork_place cached = {
-		r->cache.place.generation, replica_revision(r->config.cache)};
-
-	r->fork = (struct fork_record){.generation = generation,
-		.source = {r->etcd.place.generation, r->config.revision},
-		.open = true};
-	if (r->etcd.fork.generation == generation)
-		r->fork = r->etcd.fork;
-	r->uses_cache = cached.revision && fork_place_compare(cached, r->fork.source) >= 0;
-	r->trust = cached.revision >= r->config.newest ? CARRYOVER_PRESENT : CARRYOVER_OUTDATED;
-	if (r->fork.open)
-		recovery_open(r);
-	else
-		recovery_after(r, 0, recovery_end);
-}
-
-/* Another member has found the fork. */
-static void recovery_judge_known_fork(struct recovery *r)
-{
-	const int order = fork_place_compare(r->cache.place, r->fork.known);
-	const bool is_newest = order > 0 || (order == 0 && r->fork.open);
-	const usec_t now = loop_now(r->config.loop);
-
-	if (!r->waits_since)
-		r->waits_since = now;
-	r->uses_cache = fork_place_compare(r->cache.place, r->fork.source) > 0;
-	if (!is_newest && r->fork.settled)
-		recovery_after(r, 0, recovery_end);
-	else if (!is_newest && now < r->waits_since + TAKE_OVER)
-		recovery_after(r, RETRY, recovery_probe);
-	else
-		recovery_open(r);
-}
-
-/* Members that have not noticed the fork may have worked on, as a voter does that was put back with its whole server. */
-static void recovery_judge_listing(struct recovery *r)
-{
-	const int64_t foreign = r->pass.foreign;
-	const bool was_used = foreign && foreign <= r->etcd.place.revision;
-	struct fork_place source = r->etcd.place;
-
-	if (was_used)
-		source.revision = foreign - 1;
-	if (fork_place_compare(r->cache.place, source) <= 0) {
-		recovery_after(r, 0, recovery_end);
-		return;
-	}
-	r->forked = r->uses_cache = true;
-	r->fork = (struct fork_record){.generation = r->cache.place.generation + 1,
-		.source = source,
-		.settled = was_used ? source.revision : 0};
-	recovery_open(r);
-}
 
 static void recovery_on_oldest(const struct store_kv *kv, void *arg)
 {
@@ -599,24 +568,31 @@ static void recovery_on_oldest(const struct store_kv *kv, void *arg)
 		*oldest = kv->key;
 }
 
-/* has_last_write: etcd has the cache's last change. */
-static void recovery_judge_member(struct recovery *r, bool has_last_write)
+static void recovery_take_step(struct recovery *r, enum recovery_step step)
 {
-	const struct store_mark *mark = replica_loaded_from(r->config.cache);
+	const struct recovery_row *row = &recovery_rules[r->core.rule];
 
-	r->trust = CARRYOVER_UNCONFIRMED;
-	r->forked = r->etcd.place.generation != r->cache.place.generation;
-	if (fork_find(&r->fork, &r->etcd, &r->cache, mark->cluster_id)) {
-		recovery_judge_known_fork(r);
-	} else if (has_last_write || !r->cache.place.revision ||
-		   r->etcd.place.generation > r->cache.place.generation) {
+	log_debug("database", "older data: %s: %s", row->name, row->reason);
+	switch (step) {
+	case RECOVERY_END:
 		recovery_after(r, 0, recovery_end);
-	} else {
+		break;
+	case RECOVERY_WAIT:
+		recovery_after(r, RETRY, recovery_probe);
+		break;
+	case RECOVERY_SEARCH:
 		for (size_t i = 0; i < ARRAY_SIZE(journals); i++)
 			replica_each_below(r->config.cache, journals[i], recovery_on_oldest,
 				&r->pass.oldest[i]);
 		r->pass.searches = true;
 		recovery_list(r);
+		break;
+	case RECOVERY_OPEN:
+		recovery_write_fork(r, recovery_on_opened);
+		break;
+	case RECOVERY_CORRECT:
+		recovery_list(r);
+		break;
 	}
 }
 
@@ -637,7 +613,8 @@ static void recovery_on_cached(const struct store_kv *kv, void *facts)
 }
 
 /* True: the key is the cache's last change. */
-static bool recovery_read_key(struct recovery *r, const struct etcd_kv *kv)
+static bool recovery_read_key(
+	const struct recovery *r, const struct etcd_kv *kv, struct recovery_facts *facts)
 {
 	const struct store_kv own = {.key = text_after(kv->key, r->config.prefix),
 		.key_len = kv->key_len - strlen(r->config.prefix),
@@ -647,8 +624,8 @@ static bool recovery_read_key(struct recovery *r, const struct etcd_kv *kv)
 	const struct store_kv *cached = own.key ? replica_get(r->config.cache, own.key) : NULL;
 
 	if (own.key)
-		fork_facts_add(&r->etcd, &own);
-	return cached && cached->mod_revision == r->cache.place.revision &&
+		fork_facts_add(&facts->etcd, &own);
+	return cached && cached->mod_revision == facts->cache.place.revision &&
 	       cached->mod_revision == own.mod_revision && cached->value_len == own.value_len &&
 	       memcmp(cached->value, own.value, own.value_len) == 0;
 }
@@ -657,30 +634,32 @@ static void recovery_on_probed(const struct etcd_result *result, void *arg)
 {
 	struct recovery *r = arg;
 	const struct etcd_reply *reply = result->reply;
-	bool has_last_write = false;
+	const struct store_mark *mark = replica_loaded_from(r->config.cache);
+	struct recovery_facts facts = {
+		.cluster_id = mark ? mark->cluster_id : 0,
+		.epoch = r->config.epoch,
+		.restored = r->config.revision,
+		.cached = replica_revision(r->config.cache),
+		.newest = r->config.newest,
+	};
 
 	if (!recovery_succeeded(r, result))
 		return;
 	if (reply->n_ops != READS) {
-		recovery_after(r, ERROR_PAUSE, recovery_probe);
-		r->config.failed("cannot parse etcd's response", r->config.arg);
+		recovery_on_error(r, "cannot parse etcd's response");
 		return;
 	}
-	r->etcd = r->cache = (struct fork_facts){.fork_mod = 0};
-	replica_each_below(r->config.cache, KEY_WRITES, recovery_on_cached, &r->cache);
-	replica_each_below(r->config.cache, KEY_ETCD, recovery_on_cached, &r->cache);
+	replica_each_below(r->config.cache, KEY_WRITES, recovery_on_cached, &facts.cache);
+	replica_each_below(r->config.cache, KEY_ETCD, recovery_on_cached, &facts.cache);
 	for (size_t op = 0; op < READS; op++) {
 		for (size_t i = 0; i < reply->ops[op].n_kvs; i++) {
-			if (recovery_read_key(r, &reply->ops[op].kvs[i]) && op == READ_WRITES)
-				has_last_write = true;
+			if (recovery_read_key(r, &reply->ops[op].kvs[i], &facts) &&
+				op == READ_WRITES)
+				facts.has_last_write = true;
 		}
 	}
-	if (r->config.epoch)
-		recovery_judge_rescue(r);
-	else if (recovery_is_member(r, reply))
-		recovery_judge_member(r, has_last_write);
-	else
-		recovery_after(r, 0, recovery_end);
+	facts.is_member = recovery_is_member(r, reply);
+	recovery_take_step(r, recovery_core_probed(&r->core, loop_now(r->config.loop), &facts));
 }
 
 static void recovery_probe(struct recovery *r)

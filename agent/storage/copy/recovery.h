@@ -6,11 +6,13 @@
  * has not followed so far, and is not active until then. If etcd has the last change of its cache, that costs one read.
  *
  * 1. etcd/fork is written as open (record/fork_record.h). Each later transaction compares it, so a member with a newer
- *    cache takes the work over. One with an older cache waits for it, for half a minute.
+ *    cache takes the work over. One with an older cache waits for it. copy/recovery_core.h decides all that.
  * 2. Nodes, groups and users are listed, and written in batches that compare them.
  * 3. The record is closed.
  *
- * After any failure it begins again, without end. It keeps nothing on disk: the cache must stay until `done`.
+ * After a failure it begins again. It gives up when it has failed for half a minute without a write, or when a listing has got no
+ * further for a minute. etcd's data must not be used then; what was written stays, and the next recovery continues from there.
+ * It keeps nothing on disk: the cache must stay until one has succeeded.
  */
 #ifndef COPY_RECOVERY_H
 #define COPY_RECOVERY_H
@@ -49,10 +51,11 @@ struct recovery_config {
 	int64_t newest;	  /* that any member has of the former etcd */
 	/* Sentences for the administrator are added to this array, and logged. */
 	json *notes;
-	/* etcd has failed. It must not free the recovery. */
+	/* A request to etcd has failed, and is tried again. It must not free the recovery. */
 	void (*failed)(const char *why, void *arg);
-	/* forked: the cache is of another history than etcd. Called once, from the loop; may free the recovery. */
-	void (*done)(bool forked, void *arg);
+	/* Called once, from the loop; free the recovery then. -ETIMEDOUT: it has given up, and `why` has the cause and the remedy.
+	 * forked: the cache is of another history than etcd. */
+	void (*done)(int rc, const char *why, bool forked, void *arg);
 	void *arg;
 };
 

@@ -14,6 +14,8 @@ import pytest
 
 from harness.base.terminal import finish, on_terminal, read_until
 from harness.base.wait import wait_until
+from harness.member.clock import Clock
+from harness.member.findings import findings, wait_no_finding
 from harness.member.users import api_keys, ask
 
 pytestmark = pytest.mark.usefixtures("short_leases")
@@ -221,6 +223,38 @@ def test_an_external_etcd_that_was_restored_is_corrected_when_it_is_adopted(worl
     assert_nobody_was_active_before(world, members)
     assert_present_state(world, mgt2, key)
     assert not state(mgt2, "n2")
+
+
+@pytest.mark.takes(12)
+def test_a_member_that_cannot_correct_older_data_says_so_and_returns_by_itself(world, tmp_path):
+    clock = Clock(tmp_path)
+    world.env.update(clock.env)
+    members = (mgt1,) = world.collective(1)
+    etcd = world.cluster.members[0]
+    mgt1.run(f"nodedefine n1 {ARM}")
+    older = etcd.save()
+    etcd.restart()
+    world.settled(members)
+    mgt1.run(f"nodeattrib n1 {INSTALLED}")
+    world.saved(members)
+    etcd.restore(older)
+    wait_until(lambda: mgt1.raw_show()["state"] == "held", "mgt1 to be held")
+    alarm = {"alarm": "NOSPACE", "memberID": "1"}
+    world.etcd.call("/v3/maintenance/alarm", {"action": "ACTIVATE", **alarm})
+
+    def trouble():
+        clock.jump(2)
+        return [row for row in findings(mgt1, "trouble") if "older data in etcd arm no node" in json.dumps(row)]
+    with mgt1.spawn("adopt"):
+        (row,) = wait_until(trouble, "the deadline")
+    assert "space" in json.dumps(row) and not mgt1.is_active(), row
+    assert state(mgt1, "n1") == {"profile": "el9"}
+
+    world.etcd.call("/v3/maintenance/alarm", {"action": "DEACTIVATE", **alarm})
+    world.settled(members)
+    wait_no_finding(mgt1, "trouble")
+    assert_nobody_was_active_before(world, members)
+    assert state(mgt1, "n1") == {"profile": "el9"}
 
 
 def notes(member):

@@ -18,6 +18,7 @@
 #include "cluster/revoked.h"
 #include "conf/conf.h"
 #include "copy/recovery.h"
+#include "copy/recovery_core.h"
 #include "etcd/dbfile.h"
 #include "identity/install.h"
 #include "io/loop.h"
@@ -267,21 +268,27 @@ const struct recovery_profiles *member_profiles(const struct member *m UNUSED)
 	return NULL;
 }
 
+/* An attempt takes a second. The real core says when to give up; test_recovery.c has the transactions. */
 struct recovery {
+	struct recovery_core core;
 	struct recovery_config config;
 	struct loop_timer *timer;
 };
 
-static void on_recovered(void *arg)
+static void on_attempt(void *arg)
 {
-	const struct recovery *recovery = arg;
+	struct recovery *recovery = arg;
+	const struct recovery_config config = recovery->config;
 
-	if (w.cannot_recover) {
-		recovery->config.failed(w.cannot_recover, recovery->config.arg);
-		return;
+	if (!w.cannot_recover) {
+		w.recoveries++;
+		config.done(0, "", false, config.arg);
+	} else if (recovery_core_failed(&recovery->core, loop_now(w.loop))) {
+		config.done(-ETIMEDOUT, w.cannot_recover, false, config.arg);
+	} else {
+		loop_timer_after(recovery->timer, USEC_PER_SEC);
+		config.failed(w.cannot_recover, config.arg);
 	}
-	w.recoveries++;
-	recovery->config.done(true, recovery->config.arg);
 }
 
 struct recovery *recovery_new(const struct recovery_config *config)
@@ -291,8 +298,8 @@ struct recovery *recovery_new(const struct recovery_config *config)
 	/* No member must reach the older data. */
 	ck_assert(text_starts(w.listens, "https://127.") &&
 		  !text_starts(w.listens, "https://127.0."));
-	*recovery = (struct recovery){
-		*config, loop_timer_new(w.loop, "recovery", on_recovered, recovery)};
+	*recovery = (struct recovery){.config = *config,
+		.timer = loop_timer_new(w.loop, "recovery", on_attempt, recovery)};
 	loop_timer_after(recovery->timer, USEC_PER_SEC);
 	return recovery;
 }

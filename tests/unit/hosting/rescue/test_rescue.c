@@ -81,6 +81,25 @@ START_TEST(older_data_stay_hidden_until_they_are_corrected_even_after_a_restart)
 }
 END_TEST
 
+/* With _i the error outlasts the deadline. */
+START_TEST(an_error_of_the_correction_is_the_answer_only_after_the_deadline)
+{
+	w.newest = WORLD_REVISION + 1;
+	w.cannot_recover = "no leader";
+	world_begin(NULL);
+	world_run(20 * USEC_PER_SEC);
+	assert_has(rescue_step(w.rescue), "older data, after an error: no leader");
+	if (_i)
+		world_run(LONG);
+	ck_assert(!w.done && !world_is_committed());
+	assert_has(w.listens, "https://127.");
+	w.cannot_recover = NULL;
+	ends_well(WORLD_REVISION);
+	ck_assert_str_eq(w.waits.text,
+		_i ? "the data was restored, but its nodes can't be disarmed: no leader" : "");
+}
+END_TEST
+
 /* ---- sources that are refused ---- */
 
 static const struct useless {
@@ -300,6 +319,8 @@ static Suite *make_suite(void)
 		t, a_useless_source_is_refused_before_etcd_is_stopped, 0, 2 * ARRAY_SIZE(useless));
 	tcase_add_loop_test(t, the_database_is_older_data_if_a_member_has_newer_ones, 0, 2);
 	tcase_add_test(t, older_data_stay_hidden_until_they_are_corrected_even_after_a_restart);
+	tcase_add_loop_test(
+		t, an_error_of_the_correction_is_the_answer_only_after_the_deadline, 0, 2);
 	tcase_add_test(t, a_snapshot_from_before_a_reinstallation_is_refused);
 	tcase_add_loop_test(t, a_snapshot_under_another_collective_key, 0, 2);
 	tcase_add_loop_test(t, a_link_or_a_damaged_file_is_refused_with_the_reason, 0, 7);
