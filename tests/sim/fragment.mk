@@ -57,8 +57,14 @@ tests_sim_sim_keys_SOURCES = tests/sim/runner.c tests/sim/runner.h tests/sim/sim
 	tests/sim/keys_etcd.c tests/sim/keys_etcd.h
 tests_sim_sim_keys_LDADD = $(AGENT_LIBS)
 
+check_PROGRAMS += tests/sim/sim_recovery
+TESTS += tests/sim/sim_recovery
+tests_sim_sim_recovery_SOURCES = tests/sim/runner.c tests/sim/runner.h tests/sim/sim_recovery.c
+tests_sim_sim_recovery_LDADD = $(AGENT_LIBS)
+
 .PHONY: check-sim
-check-sim: tests/sim/sim_coord tests/sim/sim_failover tests/sim/sim_keys tests/sim/sim_sync tests/sim/sim_voters
+check-sim: tests/sim/sim_coord tests/sim/sim_failover tests/sim/sim_keys tests/sim/sim_recovery \
+		tests/sim/sim_sync tests/sim/sim_voters
 	tests/sim/sim_coord --seeds 100000
 	tests/sim/sim_coord --mutations
 	tests/sim/sim_failover --safety --seeds 10000
@@ -66,6 +72,8 @@ check-sim: tests/sim/sim_coord tests/sim/sim_failover tests/sim/sim_keys tests/s
 	tests/sim/sim_failover --mutations
 	tests/sim/sim_keys --seeds 20000
 	tests/sim/sim_keys --mutations
+	tests/sim/sim_recovery --seeds 20000
+	tests/sim/sim_recovery --mutations
 	tests/sim/sim_sync --seeds 2000
 	tests/sim/sim_sync --mutations
 	tests/sim/sim_voters --seeds 10000
