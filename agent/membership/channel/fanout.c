@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "channel/channel.h"
 #include "io/loop.h"
 
@@ -52,6 +53,36 @@ void fanout_ask(
 		question_on_answer, q, &err);
 	if (rc < 0)
 		question_on_answer(rc, err.text, &nothing, q);
+}
+
+void fanout_set_answer(struct fanout_question *q, json *answer)
+{
+	json_free(q->answer);
+	q->answer = answer;
+	if (q->fanout->config.answered)
+		q->fanout->config.answered(q);
+	else
+		fanout_end(q, 0, NULL);
+}
+
+static void question_on_json(int rc, const char *why, const struct buf *text, void *arg)
+{
+	struct fanout_question *q = arg;
+	CLEANUP(json_freep) json *answer = NULL;
+
+	json_free(TAKE(q->answer));
+	if (rc < 0)
+		fanout_end(q, rc, why);
+	else if (json_parse(buf_cstr(text), text->len, &answer, NULL) < 0 ||
+		 !json_is_object(answer))
+		fanout_end(q, -EBADMSG, "its answer is not a JSON object");
+	else
+		fanout_set_answer(q, TAKE(answer));
+}
+
+void fanout_ask_json(struct fanout_question *q, const json *subject, size_t max)
+{
+	fanout_ask(q, subject, max, question_on_json);
 }
 
 void fanout_end(struct fanout_question *q, int rc, const char *why)
@@ -104,6 +135,19 @@ const struct fanout_question *fanout_failure(const struct fanout *fanout)
 	return fanout->failure;
 }
 
+const struct fanout_question *fanout_find(struct fanout *fanout, const char *member)
+{
+	const struct fanout_question *q;
+
+	if (!fanout)
+		return NULL;
+	list_foreach (q, &fanout->questions, link) {
+		if (text_eq(q->member, member))
+			return q;
+	}
+	return NULL;
+}
+
 struct list *fanout_questions(struct fanout *fanout)
 {
 	return &fanout->questions;
@@ -128,8 +172,10 @@ void fanout_free(struct fanout *fanout)
 	if (!fanout)
 		return;
 	fanout_cancel_open(fanout);
-	list_foreach_safe (q, next, &fanout->questions, link)
+	list_foreach_safe (q, next, &fanout->questions, link) {
+		json_free(q->answer);
 		free(q);
+	}
 	loop_timer_free(fanout->timer);
 	free(fanout);
 }

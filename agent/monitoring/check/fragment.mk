@@ -1,4 +1,5 @@
 agent_libagent_a_SOURCES += \
+	%D%/ask.c %D%/ask.h \
 	%D%/bmc_names.c %D%/bmc_names.h \
 	%D%/boot_image.c %D%/boot_image.h \
 	%D%/check.c %D%/check.h \

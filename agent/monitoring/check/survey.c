@@ -8,9 +8,8 @@
 #include "base/mem.h"
 #include "base/name.h"
 #include "base/text.h"
-#include "channel/channel.h"
-#include "channel/fanout.h"
 #include "channel/subject.h"
+#include "check/ask.h"
 #include "check/check.h"
 #include "check/differences.h"
 #include "check/name_survey.h"
@@ -48,14 +47,12 @@ struct check_survey {
 	struct loop_defer *slice;
 	struct differences *differences;
 	struct pending *pending;
-	struct name_survey *names;
+	struct fanout *names;
 	unsigned parts; /* of the files and the names, those that are not finished */
 	check_survey_done_fn *done;
 	void *arg;
 };
 
-/* For connecting, and for the transfer of the answer. */
-#define MARGIN (2 * USEC_PER_SEC)
 /* The entries that all members together may list in one round, and the least for one of them. */
 #define ROUND_ENTRIES 60000
 #define ENTRIES_MIN   200
@@ -366,55 +363,19 @@ static void surveyed_take(struct surveyed *m, json *report, const char *why)
 	}
 }
 
-static void question_succeed(struct fanout_question *q, json *report)
+static void question_on_report(struct fanout_question *q)
 {
-	surveyed_take(q->arg, report, NULL);
-	fanout_end(q, 0, NULL);
-}
-
-static void question_on_cancel(struct fanout_question *q)
-{
-	check_answer_cancel(q->call);
-}
-
-static void question_on_own_report(const json *report, void *arg)
-{
-	question_succeed(arg, json_clone(report));
-}
-
-static void question_on_report(int rc, const char *why, const struct buf *answer, void *arg)
-{
-	struct fanout_question *q = arg;
-	CLEANUP(json_freep) json *report = NULL;
-
-	if (rc == -EFBIG)
-		fanout_end(q, rc, "its report is too long");
-	else if (rc < 0)
-		fanout_end(q, rc, why);
-	else if (json_parse(buf_cstr(answer), answer->len, &report, NULL) < 0 ||
-		 !json_is_object(json_get(report, "problems")))
+	if (!json_is_object(json_get(q->answer, "problems"))) {
 		fanout_end(q, -EBADMSG, "its answer is not a report");
-	else
-		question_succeed(q, TAKE(report));
+		return;
+	}
+	surveyed_take(q->arg, TAKE(q->answer), NULL);
+	fanout_end(q, 0, NULL);
 }
 
 static void question_ask(struct surveyed *m, const json *question)
 {
-	struct fanout_question *q = fanout_add(m->survey->fanout, m->name, m);
-	struct check *check = m->survey->check;
-	struct check_answer *own;
-	struct err err = {""};
-	int rc;
-
-	if (!text_eq(m->name, check_env(check)->rt->identity->name)) {
-		fanout_ask(q, question, CHECK_REPORT_MAX, question_on_report);
-		return;
-	}
-	rc = check_answer(&own, check, question, question_on_own_report, q, &err);
-	if (rc < 0)
-		fanout_end(q, rc, err.text);
-	else
-		q->call = own;
+	check_ask(m->survey->check, fanout_add(m->survey->fanout, m->name, m), question);
 }
 
 /* ---- rounds ---- */
@@ -424,22 +385,10 @@ static void survey_end_round(void *arg);
 /* Begins a round of n questions, and returns the question; new. Takes folders. */
 static json *survey_begin_round(struct check_survey *s, size_t n, json *folders)
 {
-	const struct member *member = check_env(s->check)->parts->member;
 	json *question = json_new_object();
-	usec_t timeout = s->seconds * USEC_PER_SEC + MARGIN;
 
-	/* A forwarder that does not reach the member passes the question on only after its own timeout. */
-	if (member && roster_is_nonvoting(member_roster(member), member_name(member)))
-		timeout += CHANNEL_TIMEOUT;
 	s->round++;
-	s->fanout = fanout_new(&(struct fanout_config){
-		.loop = check_env(s->check)->rt->loop,
-		.channel = check_env(s->check)->parts->channel,
-		.timeout = timeout,
-		.cancel = question_on_cancel,
-		.done = survey_end_round,
-		.arg = s,
-	});
+	s->fanout = check_fanout_new(s->check, s->seconds, question_on_report, survey_end_round, s);
 	json_set_str(question, "service", SERVICE_CHECK);
 	json_set_number(question, "seconds", s->seconds);
 	json_set_bool(question, "full", s->round == 1);
@@ -495,7 +444,8 @@ static void survey_end_round(void *arg)
 
 	list_foreach (q, fanout_questions(s->fanout), link) {
 		if (q->rc < 0)
-			surveyed_take(q->arg, NULL, q->error.text);
+			surveyed_take(q->arg, NULL,
+				q->rc == -EFBIG ? "its report is too long" : q->error.text);
 	}
 	fanout_free(TAKE(s->fanout));
 	if (s->round == 1)
@@ -600,7 +550,7 @@ void check_survey_free(struct check_survey *s)
 		json_free(s->members[i].report);
 		free(s->members[i].error);
 	}
-	name_survey_free(s->names);
+	fanout_free(s->names);
 	pending_free(s->pending);
 	differences_free(s->differences);
 	loop_defer_free(s->slice);

@@ -96,7 +96,7 @@ char *move_advice_reach(const struct node_scan *scan, const char *except)
 
 /* ---- names of BMCs ---- */
 
-struct name_survey *move_advice_resolve(
+struct fanout *move_advice_resolve(
 	struct command *cmd, const char *manager, loop_fn *done, void *arg)
 {
 	const struct roster *roster = member_roster(cmd->env->parts->member);
@@ -111,7 +111,7 @@ struct name_survey *move_advice_resolve(
 	return name_survey_new(cmd->env->check, manager, CHECK_SECONDS_MIN, done, arg);
 }
 
-static void names_find(const struct command_env *env, const struct name_survey *survey,
+static void names_find(const struct command_env *env, struct fanout *survey,
 	struct noderange_list *only, struct findings *ret)
 {
 	name_survey_add_findings(survey, only, ret);
@@ -127,8 +127,8 @@ static void names_warn(const struct finding *f, bool gets_nodes, json *warnings)
 		json_add_str(warnings, text);
 }
 
-void move_advice_add_names(const struct command_env *env, const struct name_survey *survey,
-	const char *manager, json *warnings)
+void move_advice_add_names(
+	const struct command_env *env, struct fanout *survey, const char *manager, json *warnings)
 {
 	CLEANUP(findings_done) struct findings list = {0};
 
@@ -139,7 +139,7 @@ void move_advice_add_names(const struct command_env *env, const struct name_surv
 		names_warn(&list.at[i], !text_eq(list.at[i].member, manager), warnings);
 }
 
-void move_advice_add_moved_names(const struct command_env *env, const struct name_survey *survey,
+void move_advice_add_moved_names(const struct command_env *env, struct fanout *survey,
 	const struct node_scan *scan, size_t max, json *warnings)
 {
 	const struct planner *planner = node_scan_planner(scan);

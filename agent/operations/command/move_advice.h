@@ -10,7 +10,7 @@
 
 struct command;
 struct command_env;
-struct name_survey;
+struct fanout;
 struct node_scan;
 
 /* Adds a text to the array for each such member to which the scan moves nodes, and one for the nodes that
@@ -23,13 +23,13 @@ char *move_advice_reach(const struct node_scan *scan, const char *except);
 
 /* Has the members resolve the names of the BMCs of a manager's nodes, as name_survey_new() does. NULL: there is nothing to wait
  * for, and done is not called. */
-struct name_survey *move_advice_resolve(
+struct fanout *move_advice_resolve(
 	struct command *cmd, const char *manager, loop_fn *done, void *arg);
 /* Adds the warnings of such a survey, which may be NULL, when all nodes leave that manager. */
-void move_advice_add_names(const struct command_env *env, const struct name_survey *survey,
-	const char *manager, json *warnings);
+void move_advice_add_names(
+	const struct command_env *env, struct fanout *survey, const char *manager, json *warnings);
 /* The same for the first `max` moves of a scan. */
-void move_advice_add_moved_names(const struct command_env *env, const struct name_survey *survey,
+void move_advice_add_moved_names(const struct command_env *env, struct fanout *survey,
 	const struct node_scan *scan, size_t max, json *warnings);
 
 #endif

@@ -22,9 +22,7 @@ struct roll_call {
 	usec_t began;
 	struct fanout *fanout;
 	struct loop_timer *timer;
-	/* Objects by the names of members. */
-	json *reports;
-	json *starts; /* `no_restart`; null: the member's last answer was {} */
+	json *reports; /* the `value` of each member that has finished, by its name */
 };
 
 /* ---- answering ---- */
@@ -60,34 +58,20 @@ int roll_call_accept(const struct command_env *env, struct link_stream *stream, 
 
 /* ---- asking ---- */
 
-static void question_take(struct fanout_question *q, const json *answer)
+/* Returns `no_restart`. NULL: the member has not finished. */
+static const char *answer_restart_error(const json *answer)
 {
-	const struct roll_call *r = q->arg;
-	const char *value = json_text(json_get(answer, "value"));
-	const char *no_restart = value ? json_text(json_get(answer, "no_restart")) : NULL;
-
-	json_remove(r->starts, q->member);
-	json_set_str(r->starts, q->member, no_restart);
-	if (!no_restart)
-		return;
-	json_set_str(r->reports, q->member, value);
-	fanout_end(q, 0, NULL);
+	return report_text(answer, "value") ? report_text(answer, "no_restart") : NULL;
 }
 
-static void question_on_answer(int rc, const char *why, const struct buf *text, void *arg)
+static void question_on_answer(struct fanout_question *q)
 {
-	struct fanout_question *q = arg;
 	const struct roll_call *r = q->arg;
-	CLEANUP(json_freep) json *answer = NULL;
-	struct err err = {""};
 
-	json_remove(r->starts, q->member);
-	if (rc < 0)
-		fanout_end(q, rc, why);
-	else if (json_parse(buf_cstr(text), text->len, &answer, &err) < 0)
-		fanout_end(q, -EBADMSG, err.text);
-	else
-		question_take(q, answer);
+	if (!answer_restart_error(q->answer))
+		return;
+	json_set_str(r->reports, q->member, report_text(q->answer, "value"));
+	fanout_end(q, 0, NULL);
 }
 
 static void question_ask(struct fanout_question *q, usec_t age)
@@ -96,15 +80,14 @@ static void question_ask(struct fanout_question *q, usec_t age)
 	CLEANUP(json_freep) json *message = NULL;
 
 	if (text_eq(q->member, member_name(r->env->parts->member))) {
-		message = roll_call_answer(r->env, r->began, r->all);
-		question_take(q, message);
+		fanout_set_answer(q, roll_call_answer(r->env, r->began, r->all));
 		return;
 	}
 	message = json_new_object();
 	json_set_str(message, "service", SERVICE_FINDINGS);
 	json_set_number(message, "age", age);
 	json_set_bool(message, "all", r->all);
-	fanout_ask(q, message, LINK_WINDOW, question_on_answer);
+	fanout_ask_json(q, message, LINK_WINDOW);
 }
 
 static void roll_call_on_timer(void *arg)
@@ -128,11 +111,11 @@ struct roll_call *roll_call_new(const struct command_env *env, const char *const
 
 	*r = (struct roll_call){.env = env, .all = all, .began = loop_now(env->rt->loop)};
 	r->reports = json_new_object();
-	r->starts = json_new_object();
 	r->fanout = fanout_new(&(struct fanout_config){
 		.loop = env->rt->loop,
 		.channel = env->parts->channel,
 		.timeout = ROLL_CALL_LIMIT,
+		.answered = question_on_answer,
 		.done = done,
 		.arg = arg,
 	});
@@ -155,7 +138,6 @@ void roll_call_free(struct roll_call *r)
 	fanout_free(r->fanout);
 	loop_timer_free(r->timer);
 	json_free(r->reports);
-	json_free(r->starts);
 	free(r);
 }
 
@@ -163,11 +145,11 @@ void roll_call_free(struct roll_call *r)
 
 const char *roll_call_restart_error(const struct roll_call *r, struct gather *g, const char *member)
 {
-	const json *start = r ? json_get(r->starts, member) : NULL;
-	const char *error = json_text(start);
+	const struct fanout_question *q = fanout_find(r->fanout, member);
+	const char *error = q ? answer_restart_error(q->answer) : NULL;
 
 	/* A server that hangs or is cut off is the one that most needs a reboot. */
-	if (!start)
+	if (!q || !q->answer)
 		return status_restart_error(g, member);
 	if (!error)
 		return gather_keep(g, xasprintf("%s might not start again: " UNFINISHED, member));
@@ -183,7 +165,7 @@ void roll_call_gather(const struct roll_call *r, struct gather *g)
 		const char *error = q->error.text;
 
 		if (q->rc == -ECANCELED)
-			error = json_get(r->starts, q->member) ? UNFINISHED : "it does not answer";
+			error = q->answer ? UNFINISHED : "it does not answer";
 		if (q->rc < 0)
 			status_add_unknown(g, q->member, q->member, error);
 	}

@@ -33,7 +33,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "check/name_survey.h"
+#include "channel/fanout.h"
 #include "command/env.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -71,9 +71,9 @@ struct drain {
 		boots_end; /* the time of the stop, and the end of its BOOT_TIME on the loop's clock */
 	char *reason;
 	char *before; /* order_text() of an earlier order for the same drain; NULL: there was none */
-	json *granted;		   /* the answer to a stop, while it is decided once more */
-	json *warnings;		   /* of the last decision */
-	struct name_survey *names; /* NULL: the names of the BMCs were not resolved */
+	json *granted;	      /* the answer to a stop, while it is decided once more */
+	json *warnings;	      /* of the last decision */
+	struct fanout *names; /* NULL: the names of the BMCs were not resolved */
 	bool force, wait, stop;
 	int64_t decided_at; /* as in struct order_change_spec */
 	usec_t scanned_at;
@@ -93,7 +93,7 @@ static void drain_done(void *work)
 	free(d->before);
 	json_free(d->granted);
 	json_free(d->warnings);
-	name_survey_free(d->names);
+	fanout_free(d->names);
 }
 
 static const struct order *drain_order_of(const struct drain *d)

@@ -31,7 +31,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "check/name_survey.h"
+#include "channel/fanout.h"
 #include "command/await.h"
 #include "command/command.h"
 #include "command/env.h"
@@ -66,8 +66,8 @@ struct rebalance {
 	size_t n_moves, at;
 	int64_t n; /* moves that balance */
 	struct jobs *jobs;
-	const char *busy;	   /* their result */
-	struct name_survey *names; /* NULL: the names of the BMCs were not resolved */
+	const char *busy;     /* their result */
+	struct fanout *names; /* NULL: the names of the BMCs were not resolved */
 	bool dry_run, force;
 	const char *noderange; /* in the message; NULL: all nodes */
 	bool preferences;      /* some of the nodes have an eligible preferred manager */
@@ -282,7 +282,7 @@ static void rebalance_done(void *work)
 
 	node_scan_free(r->scan);
 	jobs_free(r->jobs);
-	name_survey_free(r->names);
+	fanout_free(r->names);
 	await_done(&r->await);
 	json_free(r->warnings);
 	noderange_list_done(&r->assigned_nodes);

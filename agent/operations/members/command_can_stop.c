@@ -68,7 +68,7 @@ struct can_stop {
 	struct stopping facts;
 	json *warnings;
 	struct roll_call *starts;
-	struct name_survey *names;
+	struct fanout *names;
 	struct service_survey *services;
 	unsigned questions; /* of jobs, starts, names and services, those that are open */
 };
@@ -88,7 +88,7 @@ void can_stop_free(struct can_stop *w)
 	json_free(w->warnings);
 	jobs_free(w->jobs);
 	roll_call_free(w->starts);
-	name_survey_free(w->names);
+	fanout_free(w->names);
 	service_survey_free(w->services);
 	node_scan_free(w->scan);
 	for (size_t i = 0; i < w->n_others; i++)

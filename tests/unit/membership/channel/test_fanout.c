@@ -4,6 +4,7 @@
 #include "channel/fanout.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "tests/lib/suite.h"
 #include "tests/unit/membership/channel/channel_world.h"
@@ -120,6 +121,48 @@ START_TEST(a_silent_member_is_cancelled_once)
 }
 END_TEST
 
+static const struct {
+	const char *text;
+	int rc;
+} answers[] = {
+	{"{\"a\":1}", 0},
+	{"[1]", -EBADMSG},
+	{"{\"a\":", -EBADMSG},
+	{"{\"a\":\"more than the limit\"}", -EFBIG},
+};
+
+static int on_json_question(struct link_stream *stream, const char *member UNUSED,
+	const json *subject, struct err *err UNUSED, void *arg UNUSED)
+{
+	const char *text = json_text(json_get(subject, "text"));
+
+	link_stream_take(stream, &(struct link_stream_ops){}, NULL);
+	ck_assert_int_eq(link_stream_send(stream, text, strlen(text)), 0);
+	link_stream_finish(stream, NULL);
+	return 0;
+}
+
+START_TEST(only_an_object_is_kept_as_the_answer)
+{
+	CLEANUP(json_freep) json *subject = json_new_object();
+	struct fanout_question *q;
+
+	begin(0);
+	members[MGT2].open = on_json_question;
+	json_set_str(subject, "service", "echo");
+	json_set_str(subject, "text", answers[_i].text);
+	q = fanout_add(fanout, "mgt2", NULL);
+	q->answer = json_new_object();
+	fanout_ask_json(q, subject, 16);
+	expect_one_end();
+	ck_assert_int_eq(q->rc, answers[_i].rc);
+	ck_assert(q->rc < 0 ? !q->answer : json_get(q->answer, "a") != NULL);
+	ck_assert_ptr_eq(fanout_find(fanout, "mgt2"), q);
+	ck_assert_ptr_null(fanout_find(fanout, "mgt3"));
+	fanout_free(fanout);
+}
+END_TEST
+
 static Suite *suite(void)
 {
 	Suite *s = suite_create("fanout");
@@ -129,6 +172,7 @@ static Suite *suite(void)
 	tcase_add_test(t, it_ends_from_the_loop_if_nobody_is_asked);
 	tcase_add_test(t, a_failure_at_once_does_not_end_the_others);
 	tcase_add_loop_test(t, a_silent_member_is_cancelled_once, 0, 2);
+	tcase_add_loop_test(t, only_an_object_is_kept_as_the_answer, 0, ARRAY_SIZE(answers));
 	suite_add_tcase(s, t);
 	return s;
 }
