@@ -69,7 +69,6 @@
 #include "member/member_channel.h"
 #include "member/renewal.h"
 #include "member/state.h"
-#include "members/readiness.h"
 #include "peers/peers.h"
 #include "record/history.h"
 #include "record/orders.h"
@@ -147,7 +146,7 @@ static int agent_serve_cluster(
 
 static int agent_serve_ready(struct agent *agent, const struct service_request *r, struct err *err)
 {
-	return readiness_accept(&agent->rt, &agent->parts, agent->status, r->stream, err);
+	return status_accept_ready(agent->status, r->stream, err);
 }
 
 static int agent_serve_findings(

@@ -6,4 +6,5 @@ agent_libagent_a_SOURCES += \
 	%D%/holders.c %D%/holders.h \
 	%D%/legacy.c %D%/legacy.h \
 	%D%/merge.c %D%/merge.h \
+	%D%/stop_answers.c %D%/stop_answers.h \
 	%D%/verdict.c %D%/verdict.h

@@ -139,8 +139,6 @@ const struct fanout_question *fanout_find(struct fanout *fanout, const char *mem
 {
 	const struct fanout_question *q;
 
-	if (!fanout)
-		return NULL;
 	list_foreach (q, &fanout->questions, link) {
 		if (text_eq(q->member, member))
 			return q;

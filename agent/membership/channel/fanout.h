@@ -66,7 +66,7 @@ void fanout_end(struct fanout_question *q, int rc, const char *why);
 size_t fanout_open(const struct fanout *fanout);
 /* Returns the question that has failed first, or NULL. */
 const struct fanout_question *fanout_failure(const struct fanout *fanout);
-/* Returns the first question to that member, or NULL. fanout may be NULL. */
+/* Returns the first question to that member, or NULL. */
 const struct fanout_question *fanout_find(struct fanout *fanout, const char *member);
 /* Returns the list of questions, in the order of fanout_add(). */
 struct list *fanout_questions(struct fanout *fanout);

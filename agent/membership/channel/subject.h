@@ -15,7 +15,7 @@
 #define SERVICE_CLUSTER	  "cluster"   /* the collective's own etcd (peers/peers.h) */
 #define SERVICE_BARRIER	  "barrier"   /* the revision that confluent has (barrier/barrier.h) */
 #define SERVICE_PACE	  "pace"      /* the same, asked by a writer of bulk */
-#define SERVICE_READY	  "ready"     /* whether the member could take over (members/readiness.h) */
+#define SERVICE_READY	  "ready"     /* whether the member could take over (status/status.h) */
 #define SERVICE_CHECK	  "check"     /* its part in `collective check` (check/check.h) */
 #define SERVICE_NAMES	  "names"     /* the same for the names of BMCs */
 #define SERVICE_FINDINGS  "findings"  /* its own findings, tested now (command/roll_call.h) */

@@ -7,6 +7,7 @@
 #include "config.h"
 #include "failover/node_scan.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
@@ -21,10 +22,12 @@
 #include "conf/conf.h"
 #include "copy/replica.h"
 #include "core/roster.h"
+#include "findings/stop_answers.h"
 #include "io/loop.h"
 #include "member/member.h"
 #include "model/candidates.h"
 #include "model/db.h"
+#include "model/deployment.h"
 #include "noderange/natsort.h"
 #include "noderange/noderange.h"
 #include "noderange/noderange_progress.h"
@@ -81,6 +84,9 @@ struct node_scan {
 	struct node_scan_named named;
 	struct node_scan_gaps gaps;
 	const char **legacy[LEGACY_SETTINGS]; /* the first NAMED_NODES names of gaps.legacy */
+	struct stop_node *deployed;	      /* they point into `candidates`, or at `everybody` */
+	size_t n_deployed;
+	struct bitset everybody;
 };
 
 /* ---- start, and restart ---- */
@@ -103,7 +109,9 @@ static void node_scan_clear(struct node_scan *s)
 	for (size_t i = 0; i < s->n_nodes; i++)
 		free(s->nodes[i].name);
 	free(TAKE(s->nodes));
-	s->n_nodes = s->next = s->n_invalid = 0;
+	free(TAKE(s->deployed));
+	bitset_done(&s->everybody);
+	s->n_nodes = s->next = s->n_invalid = s->n_deployed = 0;
 	free(TAKE(s->invalid));
 	bitset_done(&s->named.by_managed);
 	bitset_done(&s->named.by_unmanaged);
@@ -135,7 +143,8 @@ static void node_scan_finish(struct node_scan *s, int rc, const char *why)
 			node_scan_name_legacy(s, i);
 	}
 	s->took = loop_now(s->env->rt->loop) - s->began;
-	candidates_free(TAKE(s->candidates));
+	if (!s->options.deployers)
+		candidates_free(TAKE(s->candidates));
 	s->done(rc, why, s, s->arg);
 }
 
@@ -184,6 +193,7 @@ static void node_scan_add_members(struct node_scan *s)
 		struct planner_member *m = node_scan_add_member(s, name);
 		int64_t moved_rev;
 
+		bitset_add(&s->everybody, i);
 		m->active = list[i]->is_active && !without;
 		m->moved_at = history_moved_at(env->history, name, &moved_rev);
 		m->gone_since = without ? 0 : roster_gone_since(list[i], m->moved_at, moved_rev);
@@ -369,15 +379,20 @@ static void node_scan_note_invalid(struct node_scan *s, const char *node, const 
 		s->invalid = xasprintf("collective.managercandidates of %s: %s", node, why);
 }
 
-/* The candidates as they are now. */
-static const struct bitset *node_scan_candidates_now(
-	struct node_scan *s, uint32_t node, const char **why)
+static struct candidates *node_scan_cache(struct node_scan *s)
 {
 	if (!s->candidates) {
 		s->candidates = candidates_new(s->db, s->names, s->n_real);
 		s->candidates_revision = db_revision(s->db);
 	}
-	return candidates_of(s->candidates, node, NULL, why);
+	return s->candidates;
+}
+
+/* The candidates as they are now. */
+static const struct bitset *node_scan_candidates_now(
+	struct node_scan *s, uint32_t node, const char **why)
+{
+	return candidates_of(node_scan_cache(s), node, NULL, why);
 }
 
 /* NULL: the node has none that can be used. A text that several nodes share is evaluated once in a
@@ -428,6 +443,20 @@ static void node_scan_note_named(struct node_scan *s, const struct scan_node *no
 	else
 		bitset_unite(managed ? &s->named.by_managed : &s->named.by_unmanaged, candidates);
 	s->named.unmanaged += !managed;
+}
+
+static void node_scan_note_deployers(struct node_scan *s, const struct scan_node *node)
+{
+	const char *text;
+	const struct bitset *candidates =
+		candidates_of(node_scan_cache(s), node->number, &text, NULL);
+
+	if (!candidates && *text)
+		return;
+	s->deployed = xgrow(s->deployed, s->n_deployed, sizeof(*s->deployed));
+	s->deployed[s->n_deployed++] =
+		(struct stop_node){node->name, candidates ? candidates : &s->everybody,
+			deployment_allows_pxe(s->db, node->number)};
 }
 
 struct evaluated {
@@ -607,6 +636,8 @@ static void node_scan_add_node(struct node_scan *s, uint32_t index)
 		db_node_each(
 			s->db, node->number, node_scan_on_attribute, &(struct evaluated){s, node});
 	}
+	if (s->options.deployers)
+		node_scan_note_deployers(s, node);
 	preferred = node_scan_preferred(s, node);
 	candidates = fixed && !s->options.assign ? NULL : node_scan_candidates(s, node);
 	node->reach = node_scan_node_reach(s, node, candidates);
@@ -782,6 +813,12 @@ size_t node_scan_lacking(
 	return n;
 }
 
+size_t node_scan_deployers(const struct node_scan *s, const struct stop_node **ret)
+{
+	*ret = s->deployed;
+	return s->n_deployed;
+}
+
 const struct reach_record *node_scan_reach(const struct node_scan *s, uint32_t member)
 {
 	return bmc_reach_record_of(s->reach, member);
@@ -797,6 +834,7 @@ bool node_scan_is_candidate(
 {
 	const struct bitset *candidates;
 
+	assert(!s->options.deployers);
 	if (s->db != db)
 		return false;
 	if (s->candidates_revision != db_revision(db))

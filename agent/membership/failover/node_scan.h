@@ -30,6 +30,7 @@ struct failover_env;
 struct loop;
 struct node_scan;
 struct reach_record;
+struct stop_node;
 
 struct node_scan_options {
 	/* Members to be treated as gone, and one as drained, whatever their state. The names must
@@ -47,6 +48,7 @@ struct node_scan_options {
 	bool assign;	  /* scan only the nodes without a manager, and plan one for each */
 	bool named;	  /* for node_scan_named() */
 	bool gaps;	  /* for node_scan_gaps() */
+	bool deployers;	  /* for node_scan_deployers() */
 	/* Limits every_node, balance and assign to these nodes; NULL: all. It is copied. If it is
 	 * invalid, an urgent scan takes it as empty, so that it can't prevent a failover. */
 	const char *noderange;
@@ -108,6 +110,9 @@ size_t node_scan_nodes(const struct node_scan *scan, enum planner_verdict verdic
  * they move there, or because a candidate that reaches them is taken for gone. */
 size_t node_scan_lacking(
 	const struct node_scan *scan, uint32_t member, bool cut_off, const char *const **ret);
+/* Returns the scanned nodes with the members that may deploy them, in natural order. They live as long as the scan. A node whose
+ * candidates can't be used is left out. */
+size_t node_scan_deployers(const struct node_scan *scan, const struct stop_node **ret);
 /* What a member had said about its way to the BMCs; NULL: nothing. */
 const struct reach_record *node_scan_reach(const struct node_scan *scan, uint32_t member);
 /* The name of planner_move.node. */

@@ -13,7 +13,6 @@ agent_libagent_a_SOURCES += \
 	%D%/offers.c %D%/offers.h \
 	%D%/pending.c %D%/pending.h \
 	%D%/resolver.c %D%/resolver.h \
-	%D%/service_survey.c %D%/service_survey.h \
 	%D%/start_watch.c %D%/start_watch.h \
 	%D%/survey.c %D%/survey.h \
 	%D%/web_config.c %D%/web_config.h

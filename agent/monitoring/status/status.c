@@ -1,6 +1,7 @@
 #include "config.h"
 #include "status/status.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/list.h"
@@ -10,6 +11,7 @@
 #include "cluster/links.h"
 #include "conf/conf.h"
 #include "copy/replica.h"
+#include "hardware/hardware.h"
 #include "identity/identity.h"
 #include "io/loop.h"
 #include "member/member.h"
@@ -483,12 +485,34 @@ static void question_on_links(void *arg)
 	question_free(q);
 }
 
-void status_answer_links(struct status *s, struct link_stream *stream, const char *error)
+int status_check_ready(const struct status *s, struct err *err)
+{
+	struct member *member = s->env.parts->member;
+	const struct replica *replica = member_replica(member);
+
+	if (s->env.rt->stopping)
+		return err_set(err, -EAGAIN, "its agent is stopping");
+	if (!member_quorum(member))
+		return err_set(err, -EAGAIN, "it has no quorum");
+	if (!member_active(member))
+		return err_set(err, -EAGAIN, "its state is '%s'", member_state(member));
+	if (!replica_db(replica) || replica_age(replica) > 0)
+		return err_set(err, -EAGAIN, "its cache of the database is not current");
+	return 0;
+}
+
+int status_accept_ready(struct status *s, struct link_stream *stream, struct err *err)
 {
 	static const struct link_stream_ops ops = {.closed = question_on_closed};
 	const struct member_parts *parts = s->env.parts;
-	struct question *q = xcalloc(1, sizeof(*q));
+	const char *error;
+	struct question *q;
+	int rc = status_check_ready(s, err);
 
+	if (rc < 0)
+		return rc;
+	error = hardware_error(parts->hardware);
+	q = xcalloc(1, sizeof(*q));
 	q->stream = stream;
 	q->links = links_ask(s->env.rt->loop, parts->member, parts->cluster, parts->health,
 		question_on_links, q);
@@ -496,6 +520,7 @@ void status_answer_links(struct status *s, struct link_stream *stream, const cha
 	link_stream_take(stream, &ops, q);
 	if (error && link_stream_send(stream, error, strlen(error)) < 0)
 		link_stream_finish(TAKE(q->stream), error);
+	return 0;
 }
 
 /* ---- life ---- */

@@ -12,6 +12,7 @@
 #include "wire/json.h"
 
 struct gather;
+struct link_stream;
 struct status;
 
 struct status_env {
@@ -71,8 +72,14 @@ char *status_unwritable(struct status *status);
 const char *status_restart_error(struct gather *g, const char *member);
 /* The part of that which the member does not test itself: what the supervisor of its etcd and the other members have reported. */
 const char *status_shared_restart_error(struct gather *g, const char *member);
-/* Takes the stream of a member that asks whether this one is ready, and answers as members/readiness.h says. error may be NULL. */
-struct link_stream;
-void status_answer_links(struct status *status, struct link_stream *stream, const char *error);
+
+/* -EAGAIN: this member could not take over right now. Its lease does not show that: it outlasts a stopped server by up to
+ * member.ttl, and exists before a server that has just started can drive hardware. */
+[[nodiscard]] int status_check_ready(const struct status *status, struct err *err);
+/* Takes the question {"service":"ready"} of another member; as channel_ops.open. A member that is not ready refuses it with the
+ * reason. Any other sends the error of its program for hardware, if there is one, and tests its links to etcd (cluster/links.h).
+ * If some are broken, it sends a zero byte and the names of those servers. Then it finishes the stream. */
+[[nodiscard]] int status_accept_ready(
+	struct status *status, struct link_stream *stream, struct err *err);
 
 #endif

@@ -339,7 +339,7 @@ static bool commands_serve_peer(const struct command *asking)
 	struct command *cmd;
 
 	list_foreach (cmd, &asking->commands->list, link) {
-		if ((cmd->write || cmd->step || cmd->ready) &&
+		if ((cmd->write || cmd->step || cmd->ready || cmd->decision) &&
 			text_eq(api_request_peer(cmd->req)->name, peer))
 			return true;
 	}

@@ -5,11 +5,14 @@
  *     {"can_stop":BOOL,"members":[NAME,…],"reasons":[{"id":WORD,"text":TEXT},…],"notes":[TEXT,…],"warnings":[TEXT,…]}
  *
  * A script asks right after it has stopped or started another server, so nothing that the agent remembers is recent enough.
- * Unless it is forced, the command first asks the named members for their running jobs (command/jobs.h), and has
- * them test their next start (command/roll_call.h). Meanwhile all members resolve the names of the BMCs (command/move_advice.h), and
- * those that share nodes with them test whether they could deploy these (check/service_survey.h).
- * It requests new verdicts on etcd's servers (etcd/health.h), and asks the other members (members/readiness.h). Then it scans
- * the nodes as `plan` does, without the members that are to stop and those that are not ready or hold a stop.
+ * Each decision therefore asks the members, and findings/stop_answers.h judges their answers.
+ *
+ * 1. The slow tests run side by side. The members that stop list their jobs (command/jobs.h) and test their next start
+ *    (command/roll_call.h). Those that share nodes with them make a node's requests to their own servers (check/check.h). All
+ *    resolve the names of the BMCs (command/move_advice.h). With `force` only the names are resolved.
+ * 2. The poll gets the facts that would grow old meanwhile: new verdicts on etcd's servers (etcd/health.h), and whether the
+ *    members that stay are ready (status/status.h).
+ * 3. The nodes are scanned as for `plan`, without the members that are to stop and those that are not ready or hold a stop.
  */
 #include "config.h"
 #include "command/command.h"
@@ -17,25 +20,27 @@
 #include <errno.h>
 #include <string.h>
 
-#include "channel/fanout.h"
-#include "check/name_survey.h"
-#include "check/service_survey.h"
-#include "command/env.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "command/move_advice.h"
-#include "members/readiness.h"
+#include "channel/subject.h"
+#include "check/ask.h"
+#include "check/check.h"
+#include "cluster/links.h"
+#include "command/env.h"
 #include "command/installing.h"
 #include "command/jobs.h"
+#include "command/move_advice.h"
 #include "command/roll_call.h"
 #include "command/row_stream.h"
+#include "conf/conf.h"
 #include "etcd/care.h"
 #include "etcd/health.h"
 #include "failover/executor.h"
 #include "failover/node_scan.h"
+#include "findings/stop_answers.h"
+#include "hardware/hardware.h"
 #include "health/health.h"
 #include "identity/identity.h"
-#include "io/loop.h"
 #include "member/member.h"
 #include "member/moving.h"
 #include "member/registry.h"
@@ -44,78 +49,56 @@
 #include "status/status.h"
 #include "status/stop_voters.h"
 
-#define POLL_LIMIT (8 * USEC_PER_SEC)
+constexpr usec_t POLL_LIMIT = 8 * USEC_PER_SEC;
 /* Between two rounds, while the verdict on a voter is pending. */
-#define ROUND_PAUSE (200 * USEC_PER_MSEC)
+constexpr usec_t ROUND_PAUSE = 200 * USEC_PER_MSEC;
 
 struct can_stop {
 	struct command *cmd;
+	const struct command_env *env;
 	void (*decided)(struct command *cmd, json *answer);
-	const char *without
-		[2 * ROSTER_MAX]; /* the n_named members to stop, then those that are not ready */
-	size_t n_named, n_without;
-	struct readiness *others; /* the active members that are to stay */
-	size_t n_others;
-	struct fanout *asking; /* the others */
-	bool force;	       /* jobs, deployment and the next start are ignored */
-	struct jobs *jobs;     /* owns facts.busy */
-	struct etcd_health_request *round;
-	struct loop_timer *next_round;
-	usec_t asked_at;
-	bool judged; /* facts.etcd has the verdicts */
+	/* The n_named members to stop, then those that are not ready. */
+	const char *without[2 * ROSTER_MAX];
+	size_t n_named;
+	bool force; /* jobs, deployment and the next start are ignored */
+	struct stopping facts;
 	struct err unknown, alarm;
 	struct node_scan *scan;
-	struct stopping facts;
-	json *warnings;
+
+	/* The slow tests. One that is left out is NULL. */
+	unsigned open_tests;
+	struct jobs *jobs; /* owns facts.busy */
 	struct roll_call *starts;
 	struct fanout *names;
-	struct service_survey *services;
-	unsigned questions; /* of jobs, starts, names and services, those that are open */
-};
+	struct node_scan *deployers; /* finds the members to ask in `services` */
+	struct fanout *services;
 
-static void can_stop_end_polls(struct can_stop *w)
-{
-	fanout_free(TAKE(w->asking));
-	etcd_health_cancel(TAKE(w->round));
-	loop_timer_free(TAKE(w->next_round));
-}
+	struct fanout *poll;
+	usec_t polled_at;
+	struct stop_readiness *others; /* the active members that are to stay */
+	size_t n_others;
+	struct fanout_question *voters; /* stands for the rounds */
+	struct etcd_health_request *round;
+	struct loop_timer *next_round;
+};
 
 void can_stop_free(struct can_stop *w)
 {
 	if (!w)
 		return;
-	can_stop_end_polls(w);
-	json_free(w->warnings);
+	node_scan_free(w->scan);
 	jobs_free(w->jobs);
 	roll_call_free(w->starts);
 	fanout_free(w->names);
-	service_survey_free(w->services);
-	node_scan_free(w->scan);
+	node_scan_free(w->deployers);
+	fanout_free(w->services);
+	fanout_free(w->poll);
+	etcd_health_cancel(w->round);
+	loop_timer_free(w->next_round);
 	for (size_t i = 0; i < w->n_others; i++)
 		free(w->others[i].unreached);
 	free(w->others);
-	for (size_t i = 0; i < w->facts.n_members; i++) {
-		free((char *)w->facts.members[i].cut_off.names);
-		free((char *)w->facts.members[i].unprobed.names);
-	}
-	free((void *)w->facts.members);
-	free((char *)w->facts.orphaned.names);
-	free((char *)w->facts.fixed.names);
-	free((char *)w->facts.stranded.names);
-	free((char *)w->facts.unserved.names);
 	free(w);
-}
-
-static struct can_stop *can_stop_new(
-	struct command *cmd, void (*decided)(struct command *cmd, json *answer))
-{
-	struct can_stop *w = xcalloc(1, sizeof(*w));
-
-	w->cmd = cmd;
-	w->decided = decided;
-	cmd->ends_with_client = cmd->ends_with_member = true;
-	cmd->decision = w;
-	return w;
 }
 
 static bool is_named(const struct can_stop *w, const char *name)
@@ -125,16 +108,6 @@ static bool is_named(const struct can_stop *w, const char *name)
 			return true;
 	}
 	return false;
-}
-
-/* NULL: it was not asked. */
-static const struct readiness *readiness_of(const struct can_stop *w, const char *name)
-{
-	for (size_t i = 0; i < w->n_others; i++) {
-		if (text_eq(w->others[i].name, name))
-			return &w->others[i];
-	}
-	return NULL;
 }
 
 /* ---- the answer ---- */
@@ -164,12 +137,12 @@ static void can_stop_on_report(const char *id, const char *text, void *arg)
 	json_set_str(row, "text", valid);
 }
 
-/* Frees w. */
-static void can_stop_answer(struct can_stop *w)
+/* Frees w. warnings may be NULL. */
+static void can_stop_answer(struct can_stop *w, const json *warnings)
 {
 	struct lists lists = {json_new_array(), json_new_array()};
 	json *answer = json_new_object(), *names;
-	CLEANUP(freep) char *finding = status_unwritable(w->cmd->env->status);
+	CLEANUP(freep) char *finding = status_unwritable(w->env->status);
 	CLEANUP(freep) char *installing = NULL;
 
 	/* A drain waits for installers after its order, since only that keeps further ones away. */
@@ -177,46 +150,32 @@ static void can_stop_answer(struct can_stop *w)
 		installing = installing_describe(w->cmd, w->without, w->n_named, lists.notes);
 	w->facts.installing = installing;
 	w->facts.unwritable = *w->alarm.text ? w->alarm.text : finding;
-	w->facts.leaderless = !roster_leader_member(member_roster(w->cmd->env->parts->member));
-	w->facts.quorum = member_quorum(w->cmd->env->parts->member);
-	w->facts.paused = orders_pause(w->cmd->env->parts->orders) != NULL;
-	w->facts.unknown = *w->unknown.text ? w->unknown.text : NULL;
+	w->facts.unknown = gather_nonempty(w->unknown.text);
+	w->facts.leaderless = !roster_leader_member(member_roster(w->env->parts->member));
+	w->facts.quorum = member_quorum(w->env->parts->member);
+	w->facts.paused = orders_pause(w->env->parts->orders) != NULL;
 	json_set_bool(answer, "can_stop", stopping_decide(&w->facts, can_stop_on_report, &lists));
 	names = json_set(answer, "members", json_new_array());
 	for (size_t i = 0; i < w->n_named; i++)
 		json_add_str(names, w->without[i]);
 	json_set(answer, "reasons", lists.reasons);
 	json_set(answer, "notes", lists.notes);
-	if (json_first(w->warnings))
-		json_set(answer, "warnings", TAKE(w->warnings));
+	if (json_first(warnings))
+		json_set(answer, "warnings", json_clone(warnings));
 	w->cmd->decision = NULL;
 	w->decided(w->cmd, answer);
 	can_stop_free(w);
 }
 
-/* ---- nodes ---- */
+/* ---- the facts ---- */
 
-static struct stopping_member member_facts(const struct can_stop *w, const struct planner_member *m)
-{
-	const struct command_env *env = w->cmd->env;
-	const struct readiness *r = readiness_of(w, m->name);
-	struct stopping_member facts = stop_voters_member(env->rt, env->parts, m->name);
-
-	facts.stops = is_named(w, m->name);
-	facts.unreached = r ? r->unreached : NULL;
-	if (r && *r->not_ready.text)
-		facts.not_ready = r->not_ready.text;
-	if (r && *r->error.text)
-		facts.error = r->error.text;
-	return facts;
-}
-
-/* ret->names is new. Nodes that stay with a drained member are left out. */
-static void nodes_facts(
-	const struct node_scan *scan, enum planner_verdict verdict, struct stopping_nodes *ret)
+/* g keeps the names. Nodes that stay with a drained member are left out. */
+static struct stopping_nodes nodes_facts(
+	const struct node_scan *scan, enum planner_verdict verdict, struct gather *g)
 {
 	const struct planner *planner = node_scan_planner(scan);
-	const char *const *names = NULL;
+	CLEANUP(freep) const char *const *names = NULL;
+	struct stopping_nodes nodes = {};
 	size_t n_names = 0;
 
 	for (uint32_t i = 0; i < node_scan_members(scan); i++) {
@@ -227,192 +186,391 @@ static void nodes_facts(
 			continue;
 		if (!n_names)
 			n = n_names = node_scan_nodes(scan, verdict, i, &names);
-		ret->n += n;
+		nodes.n += n;
 	}
-	ret->names = n_names ? row_names_text_of(names, n_names, ret->n) : NULL;
-	free((void *)names);
+	if (n_names)
+		nodes.names = gather_keep(g, row_names_text_of(names, n_names, nodes.n));
+	return nodes;
 }
 
-/* The names are new. */
+/* g keeps the names. */
 static struct stopping_nodes lacking_facts(
-	const struct node_scan *scan, uint32_t member, bool cut_off)
+	const struct node_scan *scan, uint32_t member, bool cut_off, struct gather *g)
 {
 	CLEANUP(freep) const char *const *names = NULL;
 	const size_t n = node_scan_lacking(scan, member, cut_off, &names);
 
-	return (struct stopping_nodes){n, n ? row_names_text(names, n) : NULL};
+	return (struct stopping_nodes){n, n ? gather_keep(g, row_names_text(names, n)) : NULL};
 }
 
-static void unserved_facts(struct can_stop *w, struct stopping_member *members)
+/* g keeps the strings. */
+static struct stopping_member member_facts(const struct can_stop *w, uint32_t at, struct gather *g)
 {
-	CLEANUP(freep) const char **names = NULL;
-	struct stopping_nodes *unserved = &w->facts.unserved;
+	const char *name = planner_member(node_scan_planner(w->scan), at)->name;
+	const struct fanout_question *q = fanout_find(w->poll, name);
+	const struct stop_readiness *r = q ? q->arg : NULL;
+	struct stopping_member m = stop_voters_member(w->env->rt, w->env->parts, name);
 
-	if (w->services)
-		unserved->n =
-			service_survey_judge(w->services, members, w->facts.n_members, &names);
+	m.stops = is_named(w, name);
+	m.cut_off = lacking_facts(w->scan, at, true, g);
+	m.unprobed = lacking_facts(w->scan, at, false, g);
+	if (m.stops && w->starts)
+		m.no_restart = roll_call_restart_error(w->starts, g, name);
+	if (!r)
+		return m;
+	m.unreached = r->unreached;
+	m.not_ready = gather_nonempty(r->not_ready.text);
+	if (*r->error.text)
+		m.error = r->error.text;
+	return m;
+}
+
+static void server_parse(
+	struct stop_server *server, const struct check *check, const struct fanout_question *q)
+{
+	server->asked = true;
+	server->error = q->rc < 0 ? q->error.text : NULL;
+	server->timed_out = report_flag(q->answer, "timed_out");
+	server->followed = report_flag(q->answer, "followed");
+	server->floats = report_flag(q->answer, "floats");
+	server->unheld = report_flag(q->answer, "unheld");
+	server->rejected = report_flag(q->answer, "rejected");
+	server->silence = report_text(q->answer, "silence");
+	check_judge(check, q->answer, true, server->details);
+}
+
+/* g keeps the strings. Members may have joined or left between the two scans, so their indexes can differ. */
+static void unserved_facts(struct can_stop *w, struct stopping_member *members, struct gather *g)
+{
+	struct stopping_nodes *unserved = &w->facts.unserved;
+	struct stop_site site = {.n_servers = node_scan_real_members(w->deployers),
+		.silence = w->env->rt->conf->status.silence};
+	CLEANUP(freep) const char **names = NULL;
+
+	site.n_nodes = node_scan_deployers(w->deployers, &site.nodes);
+	site.servers = xcalloc(site.n_servers + 1, sizeof(*site.servers));
+	for (uint32_t i = 0; i < site.n_servers; i++) {
+		const char *name = planner_member(node_scan_planner(w->deployers), i)->name;
+		const struct fanout_question *q = fanout_find(w->services, name);
+		const uint32_t at = node_scan_member(w->scan, name);
+
+		site.servers[i].member = at == PLANNER_NOBODY ? NULL : &members[at];
+		if (q)
+			server_parse(&site.servers[i], w->env->check, q);
+	}
+	names = xcalloc(site.n_nodes + 1, sizeof(*names));
+	unserved->n = stop_answers_judge_service(&site, names);
 	if (unserved->n)
-		unserved->names = row_names_text(names, unserved->n);
+		unserved->names = gather_keep(g, row_names_text(names, unserved->n));
+	for (size_t i = 0; i < site.n_servers; i++)
+		gather_keep(g, site.servers[i].fault);
+	free(site.servers);
 }
 
 static void can_stop_on_scanned(int rc, const char *why, struct node_scan *scan, void *arg)
 {
 	struct can_stop *w = arg;
-	struct stopping_member *members;
-	CLEANUP(gather_done) struct gather status = {0};
-	const struct planner *planner;
+	const struct planner *planner = node_scan_planner(scan);
+	CLEANUP(freep) struct stopping_member *members = NULL;
+	CLEANUP(gather_done) struct gather status = {};
+	CLEANUP(json_freep) json *warnings = json_new_array();
 	const struct planner_move *moves;
 
 	if (command_refused(w->cmd, rc, why))
 		return;
-	status_decide(w->cmd->env->status, &status);
-	planner = node_scan_planner(scan);
+	status_decide(w->env->status, &status);
 	w->facts.n_members = node_scan_members(scan);
 	w->facts.members = members = xcalloc(w->facts.n_members + 1, sizeof(*members));
 	for (uint32_t i = 0; i < w->facts.n_members; i++) {
-		members[i] = member_facts(w, planner_member(planner, i));
-		members[i].cut_off = lacking_facts(scan, i, true);
-		members[i].unprobed = lacking_facts(scan, i, false);
-		if (members[i].stops && !w->force)
-			members[i].no_restart =
-				roll_call_restart_error(w->starts, &status, members[i].name);
+		members[i] = member_facts(w, i, &status);
 		stopping_set_member(&w->facts.etcd, &members[i]);
 	}
 	for (size_t i = 0, n = planner_moves(planner, &moves); i < n; i++) {
-		const struct planner_member *from = planner_member(planner, moves[i].from);
-		struct stopping_member *to = &members[moves[i].to];
-
-		if (from->active)
+		if (planner_member(planner, moves[i].from)->active)
 			continue;
 		members[moves[i].from].gives++;
-		to->gets++;
+		members[moves[i].to].gets++;
 	}
-	w->warnings = json_new_array();
-	move_advice_add(w->cmd->env, scan, w->warnings);
-	move_advice_add_moved_names(w->cmd->env, w->names, scan, SIZE_MAX, w->warnings);
-	nodes_facts(scan, PLANNER_ORPHANED, &w->facts.orphaned);
-	nodes_facts(scan, PLANNER_FIXED, &w->facts.fixed);
-	nodes_facts(scan, PLANNER_STRANDED, &w->facts.stranded);
-	unserved_facts(w, members);
-	can_stop_answer(w);
+	w->facts.orphaned = nodes_facts(scan, PLANNER_ORPHANED, &status);
+	w->facts.fixed = nodes_facts(scan, PLANNER_FIXED, &status);
+	w->facts.stranded = nodes_facts(scan, PLANNER_STRANDED, &status);
+	if (w->deployers)
+		unserved_facts(w, members, &status);
+	move_advice_add(w->env, scan, warnings);
+	move_advice_add_moved_names(w->env, w->names, scan, SIZE_MAX, warnings);
+	can_stop_answer(w, warnings);
 }
 
-/* ---- polls ---- */
+/* ---- the poll ---- */
 
-static void can_stop_take_polls(struct can_stop *w)
+static void ready_on_answer(int rc, const char *why, const struct buf *answer, void *arg)
 {
-	struct stopping_etcd *etcd = &w->facts.etcd;
+	struct fanout_question *q = arg;
+	struct stop_readiness *r = q->arg;
+	const char *error = buf_cstr(answer);
 
-	if (!w->judged)
-		err_set(&w->unknown, 0, "etcd's voters did not answer in time");
-	can_stop_end_polls(w);
-	for (size_t i = 0; i < w->n_others; i++)
-		stopping_set_unreached(etcd, w->others[i].name, w->others[i].unreached);
-	for (size_t i = 0; i < w->n_others; i++) {
-		if (stopping_is_cut_off(etcd, w->others[i].unreached))
-			err_set(&w->others[i].not_ready, 0, "it cannot reach etcd on %.200s",
-				etcd->external ? "any working server" : w->others[i].unreached);
-		if (*w->others[i].not_ready.text)
-			w->without[w->n_without++] = w->others[i].name;
+	err_set(&r->error, 0, "%s", error);
+	if (strlen(error) < answer->len)
+		r->unreached = xstrdup(error + strlen(error) + 1);
+	fanout_end(q, rc, why);
+	if (rc < 0)
+		r->not_ready = q->error;
+}
+
+static void ready_on_own_links(void *arg)
+{
+	struct fanout_question *q = arg;
+	struct stop_readiness *r = q->arg;
+
+	r->unreached = links_unreached(q->call);
+	links_free(q->call);
+	fanout_end(q, 0, NULL);
+}
+
+static void ready_ask(struct can_stop *w, struct stop_readiness *r)
+{
+	const struct member_parts *parts = w->env->parts;
+	const char *error = hardware_error(parts->hardware);
+	struct fanout_question *q = fanout_add(w->poll, r->name, r);
+	CLEANUP(json_freep) json *subject = json_new_object();
+
+	json_set_str(subject, "service", SERVICE_READY);
+	if (orders_stop(parts->orders, r->name)) {
+		err_set(&r->not_ready, 0, "it held a stop a moment ago");
+		fanout_end(q, 0, NULL);
+	} else if (text_eq(r->name, member_name(parts->member))) {
+		err_set(&r->error, 0, "%s", error ? error : "");
+		q->call = links_ask(w->env->rt->loop, parts->member, parts->cluster, parts->health,
+			ready_on_own_links, q);
+	} else {
+		fanout_ask(q, subject, LINK_WINDOW, ready_on_answer);
 	}
 }
 
-static void can_stop_polled(struct command *cmd, bool late)
-{
-	struct can_stop *w = cmd->decision;
-	struct node_scan_options options = {.without = w->without, .at_once = true};
-	bool pending = !w->judged || fanout_open(w->asking) > 0;
-
-	if (pending && !late)
-		return;
-	command_waited(cmd);
-	can_stop_take_polls(w);
-	options.n_without = w->n_without;
-	w->scan = node_scan_new(cmd->env->failover_env, &options, can_stop_on_scanned, w);
-}
-
-static void can_stop_step(struct command *cmd)
-{
-	if (cmd->ready == can_stop_polled)
-		can_stop_polled(cmd, false);
-}
-
-static void can_stop_on_answer(void *arg)
-{
-	const struct can_stop *w = arg;
-
-	command_later(w->cmd, can_stop_step);
-}
-
-static void can_stop_on_round(const char *why, void *arg)
+static void voters_on_round(const char *why, void *arg)
 {
 	struct can_stop *w = arg;
-	const struct command_env *env = w->cmd->env;
 	size_t n;
-	const struct etcd_seen *seen = etcd_health_members(health_table(env->parts->health), &n);
+	const struct etcd_seen *seen = etcd_health_members(health_table(w->env->parts->health), &n);
 
 	w->round = NULL;
 	if (*why)
 		err_set(&w->unknown, 0, "%s", why);
 	for (size_t i = 0; i < n && !*why; i++) {
 		if (!seen[i].listed.learner &&
-			server_verdict_is_pending(&seen[i].verdict, w->asked_at)) {
+			server_verdict_is_pending(&seen[i].verdict, w->polled_at)) {
 			loop_timer_after(w->next_round, ROUND_PAUSE);
 			return;
 		}
 		if (seen[i].answers && etcd_care_remedy(seen[i].status.errors))
 			err_set(&w->alarm, 0, "etcd has an alarm (%s)", seen[i].status.errors);
 	}
-	stop_voters_gather(env->rt, env->parts, w->without, w->n_named, &w->facts.etcd);
-	w->judged = true;
-	can_stop_on_answer(w);
+	stop_voters_gather(w->env->rt, w->env->parts, w->without, w->n_named, &w->facts.etcd);
+	fanout_end(w->voters, 0, NULL);
 }
 
-static void can_stop_request_round(void *arg)
+static void voters_request_round(void *arg)
 {
 	struct can_stop *w = arg;
 
 	w->round = etcd_health_request(
-		health_table(w->cmd->env->parts->health), ETCD_ROUND_LISTED, can_stop_on_round, w);
+		health_table(w->env->parts->health), ETCD_ROUND_LISTED, voters_on_round, w);
 }
 
-static void can_stop_poll(struct can_stop *w)
+static void poll_on_cancel(struct fanout_question *q)
 {
-	const struct command_env *env = w->cmd->env;
+	struct stop_readiness *r = q->arg;
+
+	if (q->call)
+		links_free(q->call);
+	else if (r)
+		err_set(&r->not_ready, 0, "it does not answer");
+}
+
+static void poll_on_done(void *arg)
+{
+	struct can_stop *w = arg;
+	struct node_scan_options options = {
+		.without = w->without, .n_without = w->n_named, .at_once = true};
+
+	etcd_health_cancel(TAKE(w->round));
+	loop_timer_free(TAKE(w->next_round));
+	if (w->voters->rc < 0)
+		err_set(&w->unknown, 0, "etcd's voters did not answer in time");
+	stop_answers_judge_links(&w->facts.etcd, w->others, w->n_others);
+	for (size_t i = 0; i < w->n_others; i++) {
+		if (*w->others[i].not_ready.text)
+			w->without[options.n_without++] = w->others[i].name;
+	}
+	w->scan = node_scan_new(w->env->failover_env, &options, can_stop_on_scanned, w);
+}
+
+/* Sets w->unknown if this member is in no state to decide. */
+static void poll_check_self(struct can_stop *w)
+{
+	struct member *member = w->env->parts->member;
+	struct err err = {""};
+
+	if (status_check_ready(w->env->status, &err) < 0)
+		err_set(&w->unknown, 0, "%s is not ready: %s", member_name(member), err.text);
+	else if (moving_record(member_moving(member), NULL))
+		err_set(&w->unknown, 0, "the collective is migrating to another etcd");
+	else if (w->env->rt->identity->bundle->own_etcd && !w->env->parts->cluster)
+		err_set(&w->unknown, 0, "a rescue is in progress");
+	else if (roster_over_limit(member_roster(member)))
+		err_set(&w->unknown, 0, FAILOVER_OVER_LIMIT);
+}
+
+static void poll_begin(struct can_stop *w)
+{
+	const struct command_env *env = w->env;
 	const struct roster_member *active[ROSTER_MAX];
-	unsigned n = roster_list(
+	const unsigned n = roster_list(
 		member_roster(env->parts->member), ROSTER_ACTIVE, NULL, active, ROSTER_MAX);
 
-	w->asked_at = loop_now(env->rt->loop);
-	w->next_round = loop_timer_new(env->rt->loop, "can stop", can_stop_request_round, w);
-	can_stop_request_round(w);
+	poll_check_self(w);
+	if (*w->unknown.text) {
+		can_stop_answer(w, NULL);
+		return;
+	}
+	w->poll = fanout_new(&(struct fanout_config){
+		.loop = env->rt->loop,
+		.channel = env->parts->channel,
+		.timeout = POLL_LIMIT,
+		.cancel = poll_on_cancel,
+		.done = poll_on_done,
+		.arg = w,
+	});
+	w->polled_at = loop_now(env->rt->loop);
+	w->voters = fanout_add(w->poll, "", NULL);
+	w->next_round = loop_timer_new(env->rt->loop, "can stop", voters_request_round, w);
+	voters_request_round(w);
 	w->others = xcalloc(n + 1, sizeof(*w->others));
 	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		struct readiness *r = &w->others[w->n_others];
+		struct stop_readiness *r = &w->others[w->n_others];
 
 		if (is_named(w, active[i]->name))
 			continue;
-		memcpy(r->name, active[i]->name, sizeof(r->name));
-		if (orders_stop(env->parts->orders, r->name))
-			err_set(&r->not_ready, 0, "it held a stop a moment ago");
 		w->n_others++;
+		memcpy(r->name, active[i]->name, sizeof(r->name));
+		ready_ask(w, r);
 	}
-	w->asking =
-		readiness_ask(w->others, w->n_others, env->rt, env->parts, can_stop_on_answer, w);
-	command_wait(w->cmd, can_stop_polled, POLL_LIMIT);
+}
+
+/* ---- the slow tests ---- */
+
+static void tests_on_done(void *arg)
+{
+	struct can_stop *w = arg;
+
+	if (--w->open_tests == 0)
+		poll_begin(w);
+}
+
+static void tests_on_jobs(const char *busy, void *arg)
+{
+	struct can_stop *w = arg;
+
+	w->facts.busy = busy;
+	tests_on_done(w);
+}
+
+/* The findings that members share will not do: they may be many seconds old, and show only that a port is open. */
+static void tests_ask_deployers(int rc, const char *why, struct node_scan *scan, void *arg)
+{
+	struct can_stop *w = arg;
+	CLEANUP(json_freep) json *question = json_new_object();
+	CLEANUP(bitset_done) struct bitset stopping = {};
+	CLEANUP(bitset_done) struct bitset needed = {};
+	const struct stop_node *nodes;
+	const size_t n = node_scan_deployers(scan, &nodes);
+	uint32_t i;
+
+	w->services = check_fanout_new(w->env->check, CHECK_SECONDS, NULL, tests_on_done, w);
+	if (rc < 0) {
+		err_set(&w->unknown, 0, "%s", why);
+		return;
+	}
+	for (i = 0; i < node_scan_real_members(scan); i++) {
+		const struct planner_member *m = planner_member(node_scan_planner(scan), i);
+
+		if (m->active && is_named(w, m->name))
+			bitset_add(&stopping, i);
+	}
+	stop_answers_needed(nodes, n, &stopping, &needed);
+	json_set_str(question, "service", SERVICE_CHECK);
+	json_set_number(question, "seconds", CHECK_SECONDS);
+	json_set_bool(question, "full", true);
+	json_set_bool(question, "local", true);
+	json_set(question, "folders", json_new_array());
+	json_set_number(question, "entries", 0);
+	bitset_foreach (i, &needed) {
+		const struct planner_member *m = planner_member(node_scan_planner(scan), i);
+
+		/* One that holds a stop counts as gone, and may be rebooting. */
+		if (bitset_has(&stopping, i) ||
+			(m->active && !orders_stop(w->env->parts->orders, m->name)))
+			check_ask(w->env->check, fanout_add(w->services, m->name, NULL), question);
+	}
+}
+
+static bool site_deploys(const struct command_env *env)
+{
+	CLEANUP(gather_done) struct gather status = {};
+
+	status_decide(env->status, &status);
+	for (size_t i = 0; i < status.facts.n_members; i++) {
+		if (facts_site_deploys(status.facts.members[i].site))
+			return true;
+	}
+	return false;
+}
+
+static void tests_begin(struct can_stop *w)
+{
+	static const struct node_scan_options options = {.every_node = true, .deployers = true};
+
+	/* A drain decides several times, so it resolves the names itself. */
+	if (!w->facts.drains)
+		w->names = move_advice_resolve(
+			w->cmd, w->n_named == 1 ? w->without[0] : NULL, tests_on_done, w);
+	if (w->names)
+		w->open_tests++;
+	if (w->force)
+		return;
+	w->starts = roll_call_new(w->env, w->without, w->n_named, false, tests_on_done, w);
+	w->jobs = jobs_new(w->cmd, w->without, w->n_named, JOBS_ALL, tests_on_jobs, w);
+	w->open_tests += 2;
+	if (site_deploys(w->env)) {
+		w->deployers =
+			node_scan_new(w->env->failover_env, &options, tests_ask_deployers, w);
+		w->open_tests++;
+	}
 }
 
 /* ---- the command ---- */
 
-static void can_stop_go(struct command *cmd)
+static struct can_stop *can_stop_new(
+	struct command *cmd, void (*decided)(struct command *cmd, json *answer))
+{
+	struct can_stop *w = xcalloc(1, sizeof(*w));
+
+	w->cmd = cmd;
+	w->env = cmd->env;
+	w->decided = decided;
+	cmd->ends_with_client = cmd->ends_with_member = true;
+	cmd->decision = w;
+	return w;
+}
+
+static void can_stop_begin(struct command *cmd)
 {
 	struct can_stop *w = cmd->decision;
-	const struct member_parts *parts = cmd->env->parts;
-	const struct roster *roster = member_roster(parts->member);
+	const struct member *member = cmd->env->parts->member;
 	struct err err = {""};
 
-	for (size_t i = 0; i < w->n_named && member_quorum(parts->member); i++) {
-		const struct roster_member *m = roster_find(roster, w->without[i]);
+	for (size_t i = 0; i < w->n_named && member_quorum(member); i++) {
+		const struct roster_member *m = roster_find(member_roster(member), w->without[i]);
 
 		if (!m || !m->present || !m->valid) {
 			registry_unknown(&err, w->without[i]);
@@ -420,63 +578,10 @@ static void can_stop_go(struct command *cmd)
 			return;
 		}
 	}
-	if (readiness_check(cmd->env->rt, parts, &err) < 0)
-		err_set(&w->unknown, 0, "%s is not ready: %s", member_name(parts->member),
-			err.text);
-	else if (moving_record(member_moving(parts->member), NULL))
-		err_set(&w->unknown, 0, "the collective is migrating to another etcd");
-	else if (cmd->env->rt->identity->bundle->own_etcd && !parts->cluster)
-		err_set(&w->unknown, 0, "a rescue is in progress");
-	else if (roster_over_limit(roster))
-		err_set(&w->unknown, 0, FAILOVER_OVER_LIMIT);
-	if (*w->unknown.text)
-		can_stop_answer(w);
-	else
-		can_stop_poll(w);
-}
-
-static void can_stop_on_named_answered(void *arg)
-{
-	struct can_stop *w = arg;
-
-	if (--w->questions == 0)
-		can_stop_go(w->cmd);
-}
-
-static void can_stop_on_jobs(const char *busy, void *arg)
-{
-	struct can_stop *w = arg;
-
-	w->facts.busy = busy;
-	can_stop_on_named_answered(w);
-}
-
-/* The jobs come first, because a slow confluent would let the results of the polls grow old. */
-static void can_stop_begin(struct command *cmd)
-{
-	struct can_stop *w = cmd->decision;
-
-	if (!member_quorum(cmd->env->parts->member)) {
-		can_stop_go(cmd);
-		return;
-	}
-	/* A drain decides several times, so it resolves the names itself. */
-	if (!w->facts.drains)
-		w->names = move_advice_resolve(
-			cmd, w->n_named == 1 ? w->without[0] : NULL, can_stop_on_named_answered, w);
-	if (w->names)
-		w->questions++;
-	if (w->force) {
-		if (!w->names)
-			can_stop_go(cmd);
-		return;
-	}
-	w->services = service_survey_new(
-		cmd->env->check, w->without, w->n_named, can_stop_on_named_answered, w);
-	w->questions += w->services ? 3 : 2;
-	w->starts = roll_call_new(
-		cmd->env, w->without, w->n_named, false, can_stop_on_named_answered, w);
-	w->jobs = jobs_new(cmd, w->without, w->n_named, JOBS_ALL, can_stop_on_jobs, w);
+	if (member_quorum(member))
+		tests_begin(w);
+	if (w->open_tests == 0)
+		poll_begin(w);
 }
 
 static int can_stop_parse(const json *message, struct can_stop *w, struct err *err)
@@ -494,7 +599,6 @@ static int can_stop_parse(const json *message, struct can_stop *w, struct err *e
 		if (!is_named(w, json_text(it)))
 			w->without[w->n_named++] = json_text(it);
 	}
-	w->n_without = w->n_named;
 	return json_bool_or(message, "force", false, &w->force, err);
 }
 
@@ -504,7 +608,7 @@ void command_decide_stop(
 	struct can_stop *w = can_stop_new(cmd, decided);
 
 	w->without[0] = cmd->name;
-	w->n_named = w->n_without = 1;
+	w->n_named = 1;
 	w->facts.drains = true;
 	w->force = w->facts.force = force;
 	can_stop_begin(cmd);

@@ -7,5 +7,4 @@ agent_libagent_a_SOURCES += \
 	%D%/command_rekey.c \
 	%D%/command_rescue.c \
 	%D%/deletion_notes.c %D%/deletion_notes.h \
-	%D%/leaving.c %D%/leaving.h \
-	%D%/readiness.c %D%/readiness.h
+	%D%/leaving.c %D%/leaving.h

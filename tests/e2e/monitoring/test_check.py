@@ -19,6 +19,7 @@ from harness.deployment.deploying import DeadMount, Deployers, run
 from harness.etcd import detached
 from harness.member.findings import wait_finding, wait_no_finding
 from harness.network.keepalived import HEALTH, mount_configuration
+from harness.releases import released
 
 pytestmark = pytest.mark.confluent
 
@@ -311,6 +312,35 @@ def test_the_last_candidate_that_serves_a_node_is_not_stopped(dep):
         wait_until(lambda: refusal() == "", "the stop to be allowed")
     finally:
         one.agent.run("noderemove any,rack,other")
+
+
+@pytest.mark.stand_in
+def test_a_stop_is_decided_alike_beside_a_member_of_the_last_release(stand_ins):
+    def restart_mgt2(old):
+        released.use_released(two.agent, old).restart()
+        stand_ins.settled(stand_ins.agents)
+        wait_until(lambda: refusals() == [""] * 4, "all stops to be allowed")
+
+    def refusals():
+        """Each release decides on a stop of the other one, and on its own."""
+        answers = [json.loads(asker.agent.collective("status", "--can-stop", name, "--json").out)
+                   for asker in (one, two) for name in ("mgt1", "mgt2")]
+        return ["\n".join(reason["text"] for reason in answer["reasons"]) for answer in answers]
+
+    one, two, _ = stand_ins.servers
+    one.agent.run("nodedefine rack collective.managercandidates=mgt1,mgt2")
+    try:
+        restart_mgt2(old=True)
+        for broken, expected in ((two, [True, False] * 2), (one, [False, True] * 2)):
+            broken.close(443)
+            texts = refusals()
+            assert texts[:2] == texts[2:]
+            assert [f"the web server of {broken.title} does not serve nodes" in text for text in texts] == expected
+            broken.serve()
+    finally:
+        stand_ins.confluents.restore()
+        restart_mgt2(old=False)
+        one.agent.run("noderemove rack")
 
 
 @pytest.mark.stand_in

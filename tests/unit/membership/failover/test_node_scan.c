@@ -12,6 +12,7 @@
 #include "conf/conf.h"
 #include "core/roster.h"
 #include "etcd/codec.h"
+#include "findings/stop_answers.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "model/db.h"
@@ -182,6 +183,29 @@ START_TEST(nodes_that_would_lose_their_bmc_with_a_member_are_found)
 	kv_put(&world.kv, PREFIX "outages/mgt1", "{}");
 	run_scan(&options);
 	ck_assert_uint_eq(lacking("mgt2", true) + lacking("mgt2", false), 0);
+	finish();
+}
+END_TEST
+
+START_TEST(a_node_is_deployed_by_its_candidates_or_else_by_all_members)
+{
+	const struct node_scan_options options = {.every_node = true, .deployers = true};
+	const struct stop_node *list;
+
+	world_begin();
+	world_nodes(1, 1, "", "mgt1", "mgt1,mgt2");
+	world_nodes(2, 2, "", "mgt1", "mgt[");
+	world_nodes(3, 3, "", NULL, NULL);
+	world_nodes(10, 10, "", NULL, "mgt3");
+	kv_put(&world.kv, PREFIX "nodes/n10/deployment.useinsecureprotocols", "firmware");
+	run_scan(&options);
+	ck_assert_uint_eq(node_scan_deployers(scan, &list), 3);
+	ck_assert_str_eq(list[0].name, "n1");
+	ck_assert(list[0].candidates->words[0] == 0b011 && !list[0].pxe);
+	ck_assert_str_eq(list[1].name, "n3");
+	ck_assert(list[1].candidates->words[0] == 0b111 && !list[1].pxe);
+	ck_assert_str_eq(list[2].name, "n10");
+	ck_assert(list[2].candidates->words[0] == 0b100 && list[2].pxe);
 	finish();
 }
 END_TEST
@@ -504,6 +528,7 @@ TCase *node_scan_case(void)
 	tcase_add_test(t, a_manager_that_is_no_member_was_always_gone);
 	tcase_add_loop_test(t, nodes_that_would_lose_their_bmc_with_a_member_are_found, 0,
 		ARRAY_SIZE(lacking_cases));
+	tcase_add_test(t, a_node_is_deployed_by_its_candidates_or_else_by_all_members);
 	tcase_add_test(t, nodes_of_a_member_beyond_the_limit_stay);
 	tcase_add_test(t, an_unfinished_failover_continues_at_once_after_a_listing);
 	tcase_add_test(t, a_member_that_returned_is_held_down_after_a_listing_too);
