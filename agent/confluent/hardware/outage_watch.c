@@ -10,8 +10,8 @@
 #include "base/text.h"
 #include "conf/conf.h"
 #include "core/outage.h"
-#include "core/roster.h"
 #include "etcd/txn.h"
+#include "failover/successor.h"
 #include "guard/client.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -53,26 +53,6 @@ static bool outage_watch_sees_other(const struct outage_watch *watch)
 
 	list_foreach (order, orders_outages(watch->config.orders), link) {
 		if (!order->no_program && order != outage_watch_key(watch))
-			return true;
-	}
-	return false;
-}
-
-/* or_failing: a member counts although it lacks its guard or its port, because the planner still gives it nodes. */
-static bool outage_watch_sees_sound_member(const struct outage_watch *watch, bool or_failing)
-{
-	const struct outage_watch_config *config = &watch->config;
-	const struct roster_member *members[ROSTER_MAX];
-	const unsigned n = roster_list(
-		member_roster(config->member), ROSTER_ACTIVE, NULL, members, ROSTER_MAX);
-
-	for (unsigned i = 0; i < MIN(n, ROSTER_MAX); i++) {
-		const char *name = members[i]->name;
-
-		if (text_eq(name, member_name(config->member)))
-			continue;
-		if (!orders_outage_key(config->orders, name) ||
-			(or_failing && orders_is_failing(config->orders, name)))
 			return true;
 	}
 	return false;
@@ -226,10 +206,11 @@ static void outage_watch_on_work(void *arg)
 	const usec_t now = loop_now(config->rt->loop);
 	const struct outage_inspection found = config->inspect(config->arg);
 	/* If a shared log disk is full, closing the consoles of all members would only add to the damage. */
-	const bool spared = found.impaired && !outage_watch_sees_sound_member(watch, false);
+	const bool spared =
+		found.impaired && !successor_exists(config->member, config->orders, false);
 	/* If no other member could take the nodes, a stall may last as long as it could without the agent. */
-	const usec_t stall =
-		found.watchdog && !outage_watch_sees_sound_member(watch, true) ? found.watchdog : 0;
+	const bool may_stall = found.error && found.watchdog &&
+			       !successor_exists(config->member, config->orders, true);
 	const struct outage_facts facts = {
 		.set_up = found.set_up,
 		.works = !found.error,
@@ -239,7 +220,7 @@ static void outage_watch_on_work(void *arg)
 			guard_has_ended(config->guard) || (found.impaired && found.consoles_closed),
 		.paused = orders_pause(config->orders),
 		.spared = spared,
-		.delay = usec_max(config->rt->conf->hardware.delay, stall),
+		.delay = usec_max(config->rt->conf->hardware.delay, may_stall ? found.watchdog : 0),
 	};
 	struct coord_fence fence;
 	bool current;

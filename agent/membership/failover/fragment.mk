@@ -6,5 +6,6 @@ agent_libagent_a_SOURCES += \
 	%D%/node_scan.c %D%/node_scan.h \
 	%D%/outlook.c %D%/outlook.h \
 	%D%/reach_loss.c %D%/reach_loss.h \
+	%D%/successor.c %D%/successor.h \
 	%D%/summary.c %D%/summary.h \
 	%D%/versions.c %D%/versions.h

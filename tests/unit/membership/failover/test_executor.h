@@ -16,6 +16,7 @@
 #include "tests/lib/etcd_kv.h"
 
 TCase *node_scan_case(void);
+TCase *successor_case(void);
 TCase *failover_executor_case(void);
 TCase *failover_executor_fault_case(void);
 

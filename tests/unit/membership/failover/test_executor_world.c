@@ -403,6 +403,7 @@ static Suite *make_suite(void)
 	Suite *s = suite_create("failover");
 
 	suite_add_tcase(s, node_scan_case());
+	suite_add_tcase(s, successor_case());
 	suite_add_tcase(s, failover_executor_case());
 	suite_add_tcase(s, failover_executor_fault_case());
 	return s;
