@@ -47,7 +47,7 @@ static enum service server_judge(const struct stop_site *site, struct stop_serve
 	CLEANUP(findings_done) struct findings list = {};
 	const char *name = s->member->name;
 
-	if (!s->asked && !s->member->active)
+	if (s->offline)
 		s->fault = xasprintf("%s is offline", name);
 	else if (s->error)
 		s->fault = xasprintf("it is not known whether %s serves nodes: %s", name, s->error);

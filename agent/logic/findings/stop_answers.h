@@ -33,6 +33,7 @@ struct stop_node {
 /* What a member has found when it made a node's requests to its own server. The flags are those of check/inspect.h. */
 struct stop_server {
 	struct stopping_member *member; /* NULL: it has been deleted since */
+	bool offline;			/* when the others were asked */
 	bool asked;
 	const char *error; /* why it has not answered; NULL: it has */
 	bool timed_out, followed, floats, unheld, rejected;

@@ -250,11 +250,12 @@ static void unserved_facts(struct can_stop *w, struct stopping_member *members, 
 	site.n_nodes = node_scan_deployers(w->deployers, &site.nodes);
 	site.servers = xcalloc(site.n_servers + 1, sizeof(*site.servers));
 	for (uint32_t i = 0; i < site.n_servers; i++) {
-		const char *name = planner_member(node_scan_planner(w->deployers), i)->name;
-		const struct fanout_question *q = fanout_find(w->services, name);
-		const uint32_t at = node_scan_member(w->scan, name);
+		const struct planner_member *m = planner_member(node_scan_planner(w->deployers), i);
+		const struct fanout_question *q = fanout_find(w->services, m->name);
+		const uint32_t at = node_scan_member(w->scan, m->name);
 
 		site.servers[i].member = at == PLANNER_NOBODY ? NULL : &members[at];
+		site.servers[i].offline = !m->active;
 		if (q)
 			server_parse(&site.servers[i], w->env->check, q);
 	}

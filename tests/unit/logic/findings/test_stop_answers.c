@@ -93,7 +93,9 @@ START_TEST(a_node_is_unserved_if_its_last_server_stops)
 		servers[i] = cases[_i].servers[i];
 		servers[i].member = &members[i];
 	}
-	members[1].active = !cases[_i].b_offline;
+	/* It is back by the time of the poll. */
+	members[1].active = true;
+	servers[1].offline = cases[_i].b_offline;
 	if (cases[_i].b_deleted)
 		servers[1].member = NULL;
 	for (size_t i = 0, n = stop_answers_judge_service(&site, found); i < n; i++)
