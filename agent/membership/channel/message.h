@@ -5,7 +5,7 @@
  *     bytes 1..3   length of the body
  *     bytes 4..7   number of the stream; 0: the message is about the connection
  *
- * Pure functions. docs/reference/protocol.md says what each kind is for.
+ * Pure functions. docs/internals/member-protocol.md says what each kind is for.
  */
 #ifndef CHANNEL_MESSAGE_H
 #define CHANNEL_MESSAGE_H
