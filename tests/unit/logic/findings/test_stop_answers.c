@@ -93,8 +93,7 @@ START_TEST(a_node_is_unserved_if_its_last_server_stops)
 		servers[i] = cases[_i].servers[i];
 		servers[i].member = &members[i];
 	}
-	/* It is back by the time of the poll. */
-	members[1].active = true;
+	/* As `active` says, it is back by the time of the poll. */
 	servers[1].offline = cases[_i].b_offline;
 	if (cases[_i].b_deleted)
 		servers[1].member = NULL;
