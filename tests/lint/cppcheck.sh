@@ -21,7 +21,7 @@ END
 # At an attribute of C23, this cppcheck skips the rest of the file without a word. So it gets a copy that has none.
 sources=$scratch/sources
 mkdir "$sources"
-c_files | tar -cf - -T - | tar -xf - -C "$sources"
+find agent cli tests -name '*.[ch]' -o -name '*.def' | tar -cf - -T - | tar -xf - -C "$sources"
 find "$sources" -type f -exec sed -i 's/\[\[[a-z_]*\]\]//g' '{}' +
 exempt=$(pwd)/tests/lint/exempt.txt
 cd "$sources" || exit 99
