@@ -10,6 +10,7 @@ import statistics
 import time
 
 from common import TIMEOUT, cpu_seconds, default_site, header, row, wait_until
+from harness.etcd import detached
 from harness.etcd.own import Server
 from harness.network.probed import ProbedBmcs
 from harness.site import Site
@@ -38,16 +39,18 @@ def build(site: Site, bmcs: ProbedBmcs, size: int, everywhere: bool) -> list[Ser
 
 def measure(site: Site, bmcs: ProbedBmcs, members: list[Server], label: str, seconds: float) -> None:
     pids = [member.process.popen.pid for member in members]
+    pids += [one.pid for one in detached.find(site.folder, detached.ETCD)]
     revision, packets, used = site.etcd.revision(), bmcs.packets.copy(), [cpu_seconds(pid) for pid in pids]
     time.sleep(seconds)
     cpu = [(cpu_seconds(pid) - before) * 100 / seconds for pid, before in zip(pids, used)]
+    agents, etcds = cpu[:len(members)], cpu[len(members):]
     sent, received = collections.Counter(), collections.Counter()
     for (title, node), count in (bmcs.packets.copy() - packets).items():
         sent[title] += count
         received[node] += count
     row(label, f"{max(sent.values()) / seconds:.0f}", f"{max(received.values()) / seconds:.1f}",
-        str(len(site.etcd.history(site.key("reach/"), revision + 1))), f"{max(cpu):.1f}",
-        f"{statistics.median(cpu):.1f}")
+        str(len(site.etcd.history(site.key("reach/"), revision + 1))), f"{max(agents):.1f}",
+        f"{statistics.median(agents):.1f}", f"{max(etcds):.1f}")
 
 
 def count_due(site: Site, member: Server) -> int:
@@ -72,7 +75,7 @@ def main() -> None:
         time.sleep(args.seconds / 2)  # the caches are written, and the leader plans
         header(f"{args.places * args.racks:,} nodes in {args.racks} networks, {args.members} members",
                "packets of the busiest member (1/s)", "packets to the busiest BMC (1/s)", "writes to etcd",
-               "busiest agent (% of a core)", "median agent (% of a core)")
+               "busiest agent (% of a core)", "median agent (% of a core)", "busiest etcd (% of a core)")
         measure(site, bmcs, members, "all BMCs answer", args.seconds)
         bmcs.dark.update(racks[::10])
         measure(site, bmcs, members, "a tenth of the racks goes dark", args.seconds)
