@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -172,6 +173,39 @@ def test_the_playbook_makes_a_collective_and_then_changes_nothing(servers, ansib
     controller.prepare("mgt1")
     assert controller.play()[1] == []
     expect_collective(machines)
+
+
+class RouteLosingController(Controller):
+    """A server that reboots loses its routes to `bmcs`."""
+
+    bmcs = ()
+
+    def restart_rebooted(self, rebooted):
+        for machine in self.servers.machines.values():
+            for bmc in () if machine.process.running else self.bmcs:
+                subprocess.run([*machine.host.enter, "ip", "route", "replace", "unreachable", bmc.ip], check=True)
+        super().restart_rebooted(rebooted)
+
+
+@pytest.mark.takes(200)
+def test_the_playbook_ends_at_the_first_server_that_boots_without_its_bmcs(servers, ansible, request):
+    controller, machines = RouteLosingController(servers, ansible), servers.machines
+    for name in NAMES:
+        machines[name] = Server(name, servers.hosts[name], f"{servers.folder}/{name}")
+    together(lambda name: controller.prepare(name, ["n1", "n2"] if name == "mgt1" else []), NAMES)
+    controller.play()
+    controller.bmcs = [servers.wire.host(f"n{number}-bmc") for number in (1, 2)]
+    for number, bmc in enumerate(controller.bmcs, 1):
+        request.addfinalizer(bmc.run(lambda: socket.create_server(("", 443), backlog=1000)).close)
+        machines["mgt1"].run("nodeattrib", f"n{number}", "hardwaremanagement.method=redfish", f"bmc={bmc.ip}",
+                             "collective.manager=mgt1")
+    for machine in machines.values():
+        machine.run("touch", "/run/reboot-required")
+
+    assert controller.play(status=2)[1] == ["mgt1"]
+    assert "mgt1 can't reach the BMCs" in controller.output.replace("\\'", "'")
+    assert json.loads(machines["mgt2"].run("collective", "show", "--json"))["draining"] == ["mgt1"]
+    assert "mgt1" not in machines["mgt2"].run("nodeattrib", "n1,n2", "collective.manager")
 
 
 @pytest.mark.takes(200)
