@@ -23,7 +23,7 @@ from .follower_discovery import Discovery
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
 from .follower_logs import Logs
 from .follower_video import Video
-from .standin import FIRMWARE, MEDIA, SUPPORT
+from .standin import FIRMWARE, MEDIA, SUPPORT, say
 
 SECRET = ("secret.", "crypted.", "custom.nodesecret.")
 
@@ -60,7 +60,7 @@ class Program:
         request = frames.receive()
         order = request.get("collective", {})
         if order.get("operation") == "join":
-            print("join", flush=True)
+            say("join")
             frames.send(self.link.join(order["server"], order["invitation"]))
         elif order:
             frames.send(self.answers["show" if self.database.members else "show alone"])
@@ -71,7 +71,7 @@ class Program:
         while True:
             operation, path = request["operation"], request["path"]
             if operation != "retrieve":
-                print(operation, path, flush=True)
+                say(operation, path)
             self.link.idle.wait()
             if operation == "shutdown":
                 os._exit(0)

@@ -17,6 +17,7 @@ import time
 import msgpack
 
 from ..member.wire import Session
+from .standin import say
 
 LENGTH = struct.Struct("!Q")
 KEEPALIVE = 20  # seconds
@@ -99,7 +100,7 @@ class Link:
         os.replace(self.file + ".new", self.file)
 
     def fail(self, text):
-        print("failure:", text, flush=True)
+        say("failure:", text)
         self.failures.append(text)
 
     @property
@@ -163,7 +164,7 @@ class Link:
                 self.load(self.greeted(frames))
                 return True
             except OSError as error:
-                print("cannot follow:", repr(error), flush=True)
+                say("cannot follow:", repr(error))
             except (ValueError, KeyError, TypeError) as error:
                 self.fail(f"load: {error!r}")
             finally:
@@ -193,7 +194,7 @@ class Link:
             self.loads += 1
             self.stream = frames
             self.save()
-        print("loaded", len(self.database.nodes), "nodes", flush=True)
+        say("loaded", len(self.database.nodes), "nodes")
         frames.sock.settimeout(90)
         spawn(self.follow, frames)
 
@@ -216,7 +217,7 @@ class Link:
                     else:
                         frames.send_raw(bytes.fromhex(self.recording["port"]["keepalive"]))
         except OSError as error:
-            print("the leader is gone:", repr(error), flush=True)
+            say("the leader is gone:", repr(error))
         except (ValueError, KeyError, TypeError, struct.error) as error:
             self.fail(f"message: {error!r}")
         with self.lock:
@@ -250,7 +251,7 @@ class Link:
             time.sleep(self.cost * len(args[1]))
         if self.to_drop and self.to_drop in repr(args):
             self.to_drop = None
-            print("dropped", function, flush=True)
+            say("dropped", function)
             return
         try:
             if not function.startswith(("_rpc_", "_true_")):

@@ -76,6 +76,11 @@ class StandIn:
 OPERATIONS = ("retrieve", "update", "create", "delete", "start", "break", "resize", "stop", "shutdown")
 
 
+def say(*words):
+    """Prints a line with one write. Threads that call print() get into each other's lines."""
+    os.write(1, f"{' '.join(map(str, words))}\n".encode())
+
+
 def brackets(text):
     """The names in a text with brackets: n[1:3,7,10:20:2]"""
     match = re.match(r"([^\[]*)\[([^\]]*)\](.*)", text)
@@ -199,7 +204,7 @@ class Connection(socketserver.BaseRequestHandler):
         """False: the connection ends."""
         operation, path = message["operation"], message["path"]
         parameters = message.get("parameters") or {}
-        print(operation, path, *([parameters.get("name", "")] if operation == "create" else []), flush=True)
+        say(operation, path, *([parameters.get("name", "")] if operation == "create" else []))
         if operation == "shutdown" and self.server.restarts:
             os.execv(sys.executable, [sys.executable, "-m", "harness.standins.standin", *sys.argv[1:]])
         if operation == "shutdown":
@@ -307,7 +312,7 @@ class Connection(socketserver.BaseRequestHandler):
                 self.send(body, TEXT)
                 continue
             message = json.loads(body)
-            print(message["operation"], message.get("path", ""), flush=True)
+            say(message["operation"], message.get("path", ""))
             if message["operation"] == "stop":
                 return
             if message["operation"] == "retrieve":
