@@ -8,18 +8,18 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
-from harness.confluent.hardware import managed, with_programs
-from harness.etcd.hosting import External
 from harness.member.reader import as_reader
 from harness.member.wire import Closed, Session
+from harness.standins.follower_discovery import devices, items, mac
+
+pytestmark = pytest.mark.confluent
 
 
-def make(world):
+def make(make_site):
     """Three members; mgt2 manages n2. The group nogroup may read."""
-    world.options["api"] = {"read_group": "nogroup"}
-    members = with_programs(world, "--any")
-    managed(members, 3)
-    for folder in (world.folder, *(member.home for member in members)):
+    site = make_site(api={"read_group": "nogroup"}).start()
+    members = site.agents
+    for folder in (site.folder, *(member.home for member in members)):
         os.chmod(folder, 0o711)
     for member in members:
         for other in members:
@@ -28,16 +28,9 @@ def make(world):
     return members
 
 
-def end_programs(world):
-    for program in world.hardware.values():
-        program.process.kill()
-
-
 @pytest.fixture(name="servers", scope="module")
 def make_servers(shared_site):
-    world = shared_site(etcd=External(), confluent=None)
-    yield make(world)
-    end_programs(world)
+    return make(shared_site)
 
 
 def way(member, other):
@@ -50,11 +43,11 @@ def on(member, other, *command):
 
 
 def test_what_differs_by_member_comes_from_the_one_that_is_asked(servers):
-    for here in servers:
-        for there in servers:
-            with Session(way(here, there.title)) as session:
-                assert session.ask("retrieve", "/discovery/") == [
-                    {"item": {"href": there.world.hardware[there.title].path}}]
+    for number, there in enumerate(servers[0].world.servers):
+        there.control("see", devices([number]))
+        for here in servers:
+            with Session(way(here, there.title), EVENTUALLY) as session:
+                assert session.ask("retrieve", "/discovery/by-mac/") == items([mac(number, "-")])
 
 
 @pytest.mark.smoke
@@ -87,7 +80,7 @@ def test_what_cannot_be_run_is_explained(servers, words, rc, error):
 
 
 def test_a_change_names_who_asked_for_it_and_where(servers):
-    with Session(way(servers[0], "mgt2")) as session:
+    with Session(way(servers[0], "mgt2"), EVENTUALLY) as session:
         assert session.ask("update", "/nodes/n2/power/state", {"state": "off"}) == [{"state": {"value": "off"}}]
     servers[1].process.wait_for_line(
         f"update /nodes/n2/power/state (state=off), asked by root (uid 0 pid {os.getpid()} on mgt1)")
@@ -97,7 +90,7 @@ def test_a_change_names_who_asked_for_it_and_where(servers):
 @pytest.mark.parametrize("other", ["mgt1", "mgt2"])
 def test_a_reader_stays_a_reader(servers, other):
     def ask():
-        with Session(way(servers[0], other)) as session:
+        with Session(way(servers[0], other), EVENTUALLY) as session:
             return [session.passed, session.ask("retrieve", "/nodes/n2/power/state"),
                     session.ask("update", "/nodes/n2/power/state", {"state": "off"}),
                     session.ask("create", "/nodes", {"name": "n9"})]
@@ -107,8 +100,10 @@ def test_a_reader_stays_a_reader(servers, other):
 
 
 @pytest.mark.usefixtures("short_leases")
-def test_a_member_that_is_gone(world):
-    mgt1, mgt2, mgt3 = make(world)
+def test_a_member_that_is_gone(new_site):
+    mgt1, mgt2, mgt3 = make(new_site)
+    for server in mgt1.world.servers:
+        server.process("confluent").expect_exit()  # its guard ends it with the lease
     with Session(way(mgt1, "mgt3")) as session:
         session.send({"collective": {"operation": "watch"}})
         while session.receive().get("collective", {}).get("event") != "ready":
@@ -134,4 +129,3 @@ def test_a_member_that_is_gone(world):
     for member in (mgt1, mgt2):
         wait_until(lambda m=member: not os.path.exists(way(m, "mgt3")), "its socket to be gone")
     assert "mgt3 is not a recognized collective member" in on(mgt1, "mgt3", "true").err
-    end_programs(world)

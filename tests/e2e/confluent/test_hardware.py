@@ -1,4 +1,4 @@
-"""Requests for the hardware of nodes: any member takes them, and the program behind each node's manager answers."""
+"""Requests for the hardware of nodes: any member takes them, and the confluent of each node's manager answers."""
 
 import hashlib
 import json
@@ -10,41 +10,43 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
-from harness.confluent.hardware import managed, states, with_programs
-from harness.etcd.hosting import External
+from harness.confluent.hardware import WITH_CONSOLE, open_console, read_console, simulate, start_simulating, states
 from harness.member.wire import TEXT, Closed, crowd
 from harness.standins.conversations import COMMANDS
+from harness.standins.follower_hardware import LOG_SIZE
 
-LARGE = 3 << 20
+pytestmark = pytest.mark.confluent
+
+
+@pytest.fixture(name="site", scope="module")
+def make_site(shared_site):
+    """Each of three members manages two of s1 to s6, and one of n1 to n3, which have BMCs."""
+    site = start_simulating(shared_site)
+    simulate(site, 6, WITH_CONSOLE)
+    return site
 
 
 @pytest.fixture(name="servers", scope="module")
-def make_servers(shared_site):
-    """Three members, and n1 to n6, two for each of them."""
-    world = shared_site(etcd=External(), confluent=None)
-    members = with_programs(world, "--any", "--large", str(LARGE))
-    managed(members, 6)
-    yield members
-    for program in world.hardware.values():
-        program.process.kill()
+def make_servers(site):
+    return site.agents
 
 
 @pytest.mark.smoke
 def test_any_member_answers_for_all_nodes(servers):
     for member in servers:
-        with member.session() as session:
-            found = states(session.ask("retrieve", "/noderange/n1-n6/description"))
+        with member.session(timeout=EVENTUALLY) as session:
+            found = states(session.ask("retrieve", "/noderange/s1-s6/description"))
             assert {n: a["description"]["value"] for n, a in found.items()} == {
-                f"n{i}": member.world.hardware[f"mgt{(i + 1) // 2}"].path for i in range(1, 7)}
+                f"s{i}": f"mgt{(i + 1) // 2}" for i in range(1, 7)}
 
 
 def test_a_change_is_carried_out_by_the_manager_and_logged_there(servers):
-    with servers[2].session() as session:
-        assert states(session.ask("update", "/noderange/n1-n2/power/state", {"state": "off"})) == {
-            "n1": {"state": {"value": "off"}}, "n2": {"state": {"value": "off"}}}
-        assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "off"}}]
-        session.ask("update", "/noderange/n1-n2/power/state", {"state": "on"})
-    line = "update /noderange/n1-n2/power/state (state=off), asked by root (uid 0 pid "
+    with servers[2].session(timeout=EVENTUALLY) as session:
+        assert states(session.ask("update", "/noderange/s1-s2/power/state", {"state": "off"})) == {
+            "s1": {"state": {"value": "off"}}, "s2": {"state": {"value": "off"}}}
+        assert session.ask("retrieve", "/nodes/s1/power/state") == [{"state": {"value": "off"}}]
+        session.ask("update", "/noderange/s1-s2/power/state", {"state": "on"})
+    line = "update /noderange/s1-s2/power/state (state=off), asked by root (uid 0 pid "
     servers[2].process.wait_for_line(line)
     assert "power/state" not in servers[0].text + servers[1].text
 
@@ -52,76 +54,72 @@ def test_a_change_is_carried_out_by_the_manager_and_logged_there(servers):
 def test_more_than_a_thousand_commands_reach_one_manager(servers):
     with crowd(servers[2].socket, 1200) as sessions:
         for session in sessions:
-            session.send({"operation": "retrieve", "path": "/noderange/n1/power/state"})
+            session.send({"operation": "retrieve", "path": "/noderange/s1/power/state"})
         for session in sessions:
-            assert "state" in states(session.answer())["n1"]
+            assert "state" in states(session.answer())["s1"]
 
 
 @pytest.mark.smoke
-def test_a_console_goes_both_ways_through_its_manager(servers):
-    with servers[2].session() as session:
-        session.send({"operation": "start", "path": "/nodes/n1/console/session", "parameters": {}})
-        assert session.receive() == {"started": 1}
-        assert session.receive() == f"n1 at {servers[0].world.hardware['mgt1'].path}\r\n"
+def test_a_console_goes_both_ways_through_its_manager(site, servers):
+    site.servers[0].has_consoles("n1", "s1", "s2")
+    with servers[2].session(timeout=EVENTUALLY) as session:
+        open_console(session, "s1")
         session.send(b"hello\r", TEXT)
-        assert session.receive() == "hello\r"
-        session.send({"operation": "stop", "path": "/nodes/n1/console/session"})
+        read_console(session, "hello\r")
+        session.send({"operation": "stop", "path": "/nodes/s1/console/session"})
         with pytest.raises(Closed):
-            session.receive()
+            read_console(session, "nothing more")
+    site.servers[2].has_consoles("n3", "s5", "s6")
 
 
 def test_a_console_takes_more_than_any_window(servers):
     """What is pasted comes back whole, though nobody reads while it is typed."""
     piece = b"x" * 60000
     with servers[2].session(timeout=EVENTUALLY) as session:
-        session.send({"operation": "start", "path": "/nodes/n1/console/session", "parameters": {}})
-        session.receive()
-        session.receive()
+        open_console(session, "s1")
         for _ in range(10):
             session.send(piece, TEXT)
-        for _ in range(10):
-            assert session.receive() == piece.decode()
+        read_console(session, 10 * piece.decode())
 
 
 def test_long_answers_reach_a_client_that_reads_late(servers):
-    with servers[2].session(timeout=EVENTUALLY) as session, servers[2].session() as other:
-        session.send({"operation": "retrieve", "path": "/noderange/n1-n6/events/hardware/log"})
-        assert other.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
+    with servers[2].session(timeout=EVENTUALLY) as session, servers[2].session(timeout=EVENTUALLY) as other:
+        session.send({"operation": "retrieve", "path": "/noderange/s1-s6/events/hardware/log"})
+        assert other.ask("retrieve", "/nodes/s1/power/state") == [{"state": {"value": "on"}}]
         found = states(session.answer())
-    assert {n: len(a["events"][0]) for n, a in found.items()} == {f"n{i}": LARGE for i in range(1, 7)}
+    assert {n: len(a["events"][0]) for n, a in found.items()} == {f"s{i}": LOG_SIZE for i in range(1, 7)}
 
 
 @pytest.mark.parametrize("size", [0, 5, 5_000_001])
-def test_a_passed_file_reaches_the_program_of_the_manager(servers, tmp_path, size):
+def test_a_passed_file_reaches_the_confluent_of_the_manager(servers, tmp_path, size):
     """Also if the manager is another member, which can't open the file itself."""
     path = tmp_path / "fw.bin"
     path.write_bytes(os.urandom(size))
     digest = hashlib.sha256(path.read_bytes()).hexdigest()
     with servers[0].session(timeout=EVENTUALLY) as session, open(path, "rb") as f:
         session.send_descriptor({"filename": str(path), "mode": "rb"}, f.fileno())
-        for node in ("n1", "n3"):
-            frames = session.ask("create", f"/nodes/{node}/inventory/firmware/updates/active",
-                                 {"filename": str(path)})
-            assert frames == [{"created": digest}], node
+        for node in ("s1", "s3"):
+            jobs = f"nodes/{node}/inventory/firmware/updates/active"
+            assert session.ask("create", f"/{jobs}", {"filename": str(path)}) == [{"created": f"{jobs}/{digest}"}]
 
 
 def test_a_file_that_can_not_be_read_is_an_error(servers):
-    with servers[0].session() as session:
+    with servers[0].session(timeout=EVENTUALLY) as session:
         with open("/dev/zero", "rb") as f:
             session.send_descriptor({"filename": "/dev/zero", "mode": "rb"}, f.fileno())
-        (frame,) = session.ask("create", "/nodes/n3/inventory/firmware/updates/active",
+        (frame,) = session.ask("create", "/nodes/s3/inventory/firmware/updates/active",
                                {"filename": "/dev/zero"})
         assert "/dev/zero is not a regular file" in frame["error"]
-        assert session.ask("retrieve", "/nodes/n3/power/state") == [{"state": {"value": "on"}}]
+        assert session.ask("retrieve", "/nodes/s3/power/state") == [{"state": {"value": "on"}}]
 
 
 def test_a_client_that_goes_away_while_its_file_is_sent_leaves_nothing(servers, tmp_path):
     path = tmp_path / "media.iso"
     with open(path, "wb") as f:
         f.truncate(1 << 30)
-    with servers[0].session() as session, open(path, "rb") as f:
+    with servers[0].session(timeout=EVENTUALLY) as session, open(path, "rb") as f:
         session.send_descriptor({"filename": str(path), "mode": "rb"}, f.fileno())
-        session.send({"operation": "create", "path": "/nodes/n3/media/uploads",
+        session.send({"operation": "create", "path": "/nodes/s3/media/uploads",
                       "parameters": {"filename": str(path)}})
         wait_until(lambda: deleted_files(servers[1]), "the file to arrive at mgt2")
     wait_until(lambda: not deleted_files(servers[1]), "mgt2 to drop the file")
@@ -132,25 +130,25 @@ def test_clients_that_go_away_at_any_moment_leave_nothing(servers, tmp_path):
     path = tmp_path / "fw.bin"
     path.write_bytes(bytes(700_000))
     for member in servers:  # they keep the connections between them
-        assert len(member.request("retrieve", "/noderange/n1-n6/power/state")) == 6
+        assert len(member.request("retrieve", "/noderange/s1-s6/power/state")) == 6
     before = [descriptors(m) for m in servers]
     requests = [
-        {"operation": "retrieve", "path": "/noderange/n1-n6/power/state"},
-        {"operation": "retrieve", "path": "/noderange/n1-n6/events/hardware/log"},
-        {"operation": "update", "path": "/noderange/n3-n6/power/state", "parameters": {"state": "on"}},
-        {"operation": "create", "path": "/nodes/n3/media/uploads", "parameters": {"filename": str(path)}},
-        {"operation": "start", "path": "/nodes/n5/console/session", "parameters": {}},
+        {"operation": "retrieve", "path": "/noderange/s1-s6/power/state"},
+        {"operation": "retrieve", "path": "/noderange/s1-s6/events/hardware/log"},
+        {"operation": "update", "path": "/noderange/s3-s6/power/state", "parameters": {"state": "on"}},
+        {"operation": "create", "path": "/nodes/s3/media/uploads", "parameters": {"filename": str(path)}},
+        {"operation": "start", "path": "/nodes/s5/console/session", "parameters": {}},
     ]
     for _ in range(150):
-        with chance.choice(servers).session() as session, open(path, "rb") as f:
+        with chance.choice(servers).session(timeout=EVENTUALLY) as session, open(path, "rb") as f:
             session.send_descriptor({"filename": str(path), "mode": "rb"}, f.fileno())
             for request in chance.choices(requests, k=3):
                 session.send(request)
             time.sleep(chance.choice([0, 0, 0.002, 0.01, 0.05]))
     for member, count in zip(servers, before):
         wait_until(lambda m=member, c=count: descriptors(m) <= c, f"{member.title} to close what it had open")
-        with member.session() as session:
-            assert len(session.ask("retrieve", "/noderange/n1-n6/power/state")) == 6
+        with member.session(timeout=EVENTUALLY) as session:
+            assert len(session.ask("retrieve", "/noderange/s1-s6/power/state")) == 6
 
 
 def descriptors(member):
@@ -172,23 +170,30 @@ def deleted_files(member):
 
 
 def test_a_node_without_a_manager_says_how_to_give_it_one(servers):
-    with servers[0].session() as session:
-        session.ask("create", "/nodes", {"name": "n9", "groups": ""})
-        (error,) = session.ask("retrieve", "/nodes/n9/power/state")
-        session.ask("delete", "/nodes/n9")
-    assert error["errorcode"] == 503 and "nodeattrib n9 collective.manager=" in error["error"]
+    with servers[0].session(timeout=EVENTUALLY) as session:
+        session.ask("create", "/nodes", {"name": "s9", "groups": ""})
+        (error,) = session.ask("retrieve", "/nodes/s9/power/state")
+        session.ask("delete", "/nodes/s9")
+    assert error["errorcode"] == 503 and "nodeattrib s9 collective.manager=" in error["error"]
 
 
-def test_confluents_commands_get_the_same_answers_as_from_confluent(world):
-    members = with_programs(world, "--any", "--recorded")
-    managed(members, 6)
-    try:
-        for member in members:
-            for command, requests in COMMANDS:
-                with member.session() as session:
-                    for operation, path, parameters, frames in requests:
-                        found = session.ask(operation, path, parameters)
-                        assert sorted(map(json.dumps, found)) == sorted(map(json.dumps, frames)), command
-    finally:
-        for program in world.hardware.values():
-            program.process.kill()
+@pytest.mark.stand_in
+def test_recorded_answers_reach_the_client_unchanged(site, servers):
+    simulate(site, 6, prefix="r")
+    for member in servers:
+        for command, requests in COMMANDS:
+            with member.session(timeout=EVENTUALLY) as session:
+                for operation, path, parameters, frames in requests:
+                    found = session.ask(operation, path, parameters)
+                    assert sorted(map(json.dumps, found)) == sorted(map(json.dumps, frames)), command
+
+
+@pytest.mark.real_confluent
+@pytest.mark.parametrize("command", ["nodepower n2", "nodehealth n2", "nodesensors n2", "nodesetboot n2 network",
+                                     "nodeeventlog n2", "nodeinventory n2", "nodeidentify n2 on", "nodefirmware n2"])
+def test_a_command_says_the_same_as_at_the_socket_of_the_managers_confluent(site, command):
+    """The simulated BMC can't do most of that, so errors are compared, too."""
+    def said(server, **how):
+        answer = server.tool(*command.split(), **how)
+        return answer.rc, answer.out, answer.err
+    assert said(site.servers[0]) == said(site.servers[1], direct=True)

@@ -1,4 +1,4 @@
-"""Managers and their programs that fail while nodes are worked with."""
+"""Managers and their confluents that fail while nodes are worked with."""
 
 import time
 
@@ -6,97 +6,82 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
-from harness.confluent.hardware import managed, states, with_programs
-from harness.etcd.hosting import External
+from harness.confluent.hardware import WITH_CONSOLE, open_console, read_console, simulate, start_simulating, states
 from harness.member.wire import TEXT, Closed
 from harness.network.networks import Namespaces
+from harness.standins.follower_hardware import MUTE
 
 COUNT = 1000
 
-
-@pytest.fixture(name="start")
-def make_start(new_site):
-    """Makes three members on a wire, with 1,000 nodes."""
-    worlds = []
-
-    def start(*args):
-        world = new_site(etcd=External(), network=Namespaces(), confluent=None)
-        worlds.append(world)
-        members = with_programs(world, "--any", *args)
-        return members, managed(members, COUNT)
-    yield start
-    for world in worlds:
-        for program in world.hardware.values():
-            program.process.cont()
-            program.process.kill()
-
-
-def cut(world, members):
-    world.wire.between([members[0].host], [members[1].host], down=True)
-
-
 FAULTS = {
-    "the agent is killed": lambda world, members: members[1].kill(),
-    "the agent is paused": lambda world, members: members[1].stop(),
-    "the program is killed": lambda world, members: world.hardware["mgt2"].process.kill(),
-    "the program is paused": lambda world, members: world.hardware["mgt2"].process.stop(),
-    "the network is cut": cut,
+    "the agent is killed": lambda site: site.agents[1].kill(),
+    "the agent is paused": lambda site: site.agents[1].stop(),
+    "confluent is killed": lambda site: site.servers[1].process("confluent").kill(),
+    "confluent is paused": lambda site: site.servers[1].process("confluent").stop(),
+    "the network is cut": lambda site: site.wire.between([site.agents[0].host], [site.agents[1].host], down=True),
 }
 
 
+@pytest.fixture(name="large_site", scope="module")
+def make_large_site(shared_site):
+    """The site, and {node: its manager}. Half of mgt2's nodes never answer, so that a fault finds its request open."""
+    site = start_simulating(shared_site, network=Namespaces())
+    managers = simulate(site, COUNT)
+    site.run(f"nodeattrib s500-s666 info.note={MUTE}")
+    site.serving()
+    return site, managers
+
+
 @pytest.mark.takes(30)
+@pytest.mark.confluent
 @pytest.mark.parametrize("amid", [False, True], ids=["before", "amid"])
 @pytest.mark.parametrize("fault", FAULTS)
-def test_each_of_1000_nodes_is_answered_once(start, fault, amid):
+def test_each_of_1000_nodes_is_answered_once(large_site, fault, amid):
     """Those of the lost manager with an error that names it, the others as if nothing had happened."""
-    members, managers = start("--pace", "0.003")
-    world = members[0].world
+    site, managers = large_site
     frames = []
-    with members[0].session(timeout=EVENTUALLY) as session:
+    with site.servers[1].may_lose("confluent"), site.agents[0].session(timeout=EVENTUALLY) as session:
         if not amid:
-            FAULTS[fault](world, members)
-        session.send({"operation": "retrieve", "path": f"/noderange/n1-n{COUNT}/power/state"})
+            FAULTS[fault](site)
+        session.send({"operation": "retrieve", "path": f"/noderange/s1-s{COUNT}/power/state"})
         if amid:
-            frames = [session.receive() for _ in range(100)]
-            FAULTS[fault](world, members)
+            while not frames or managers[next(iter(frames[-1]["databynode"]))] != "mgt2":
+                frames.append(session.receive())
+            FAULTS[fault](site)
         began = time.monotonic()
         found = states(frames + session.answer())
-        world.seen(f"{fault}: answered after {time.monotonic() - began:.1f} s")
+        site.seen(f"{fault}: answered after {time.monotonic() - began:.1f} s")
+        site.wire.heal()
+        site.heal()
     assert found.keys() == managers.keys()
-    for node, about in found.items():
-        if about != {"state": {"value": "on"}}:
-            assert managers[node] == "mgt2" and about["errorcode"] == 503 and "mgt2" in about["error"]
-    lost = sum("errorcode" in about for about in found.values())
-    assert lost > 0 if amid else lost == sum(m == "mgt2" for m in managers.values())
-
-
-def console(session):
-    session.send({"operation": "start", "path": "/nodes/n1/console/session",
-                  "parameters": {"skipreplay": "True"}})
-    assert session.receive() == {"started": 1}
-    return session.receive()
+    lost = {node: about for node, about in found.items() if about != {"state": {"value": "on"}}}
+    assert all(about["errorcode"] == 503 and "mgt2" in about["error"] for about in lost.values())
+    of_mgt2 = {node for node, manager in managers.items() if manager == "mgt2"}
+    assert set() < lost.keys() < of_mgt2 if amid else lost.keys() == of_mgt2
 
 
 @pytest.mark.takes(30)
-def test_a_console_comes_back_after_its_manager_was_lost(world):
+@pytest.mark.confluent
+def test_a_console_comes_back_after_its_manager_was_lost(new_site):
     """As confluent's nodeconsole does it: it connects again once, and waits."""
-    members = with_programs(world, "--any")
-    managed(members, 3)
-    with members[2].session(timeout=EVENTUALLY) as session:
-        assert world.hardware["mgt1"].path in console(session)
-        members[0].kill()
-        with pytest.raises(Closed):
-            session.receive()
-    with members[2].session(timeout=EVENTUALLY) as session:
-        began = time.monotonic()
-        assert world.hardware["mgt1"].path not in console(session)
-        world.seen(f"the console was back after {time.monotonic() - began:.1f} s")
-        session.send(b"hello\r", TEXT)
-        assert session.receive() == "hello\r"
-    with members[2].session() as session:
-        assert session.ask("retrieve", "/nodes/n1/power/state") == [{"state": {"value": "on"}}]
-    for program in world.hardware.values():
-        program.process.kill()
+    site = start_simulating(new_site)
+    simulate(site, 3, WITH_CONSOLE, "collective.managercandidates=mgt1,mgt2")
+    mgt1, _, mgt3 = site.agents
+    with site.servers[0].may_lose("confluent"):
+        with mgt3.session(timeout=EVENTUALLY) as session:
+            open_console(session, "s1")
+            mgt1.kill()
+            with pytest.raises(Closed):
+                read_console(session, "nothing more")
+        with mgt3.session(timeout=EVENTUALLY) as session:
+            began = time.monotonic()
+            open_console(session, "s1")
+            wait_until(lambda: "s1" in site.servers[1].state()["consoles"], "mgt2 to have the console")
+            site.seen(f"the console was back after {time.monotonic() - began:.1f} s")
+            session.send(b"hello\r", TEXT)
+            read_console(session, "hello\r")
+        assert mgt3.request("retrieve", "/nodes/s1/description") == [{"description": {"value": "mgt2"}}]
+        site.heal()
 
 
 @pytest.mark.timing
@@ -115,20 +100,22 @@ def test_a_member_without_a_program_says_what_is_missing(world):
 
 @pytest.mark.parametrize("limit", [10, pytest.param(2.5, marks=pytest.mark.timing)], ids=["ends", "at_once"])
 @pytest.mark.usefixtures("short_leases")
-def test_an_agent_stops_with_a_console_and_a_watch_open(world, limit):
+@pytest.mark.confluent
+def test_an_agent_stops_with_a_console_and_a_watch_open(new_site, limit):
     """Open requests have 3 seconds to be answered. These two are ended."""
-    members = with_programs(world, "--any")
-    managed(members, 3)
-    with members[1].spawn("watch") as watch, members[1].session(timeout=EVENTUALLY) as session:
-        assert watch.stdout.readline()
-        console(session)
-        began = time.monotonic()
-        members[1].term()
-        assert time.monotonic() - began < limit
-        watch.kill()
-        with pytest.raises(Closed):
-            session.receive()
-    wait_until(lambda: "start /nodes/n1/console/session (skipreplay), asked by root" in members[1].text,
-               "mgt2 to log the console")
-    for program in world.hardware.values():
-        program.process.kill()
+    site = start_simulating(new_site)
+    simulate(site, 3, WITH_CONSOLE)
+    mgt2 = site.agents[1]
+    with site.servers[1].may_lose("confluent"):
+        with mgt2.spawn("watch") as watch, mgt2.session(timeout=EVENTUALLY) as session:
+            assert watch.stdout.readline()
+            open_console(session, "s1")
+            began = time.monotonic()
+            mgt2.term()
+            assert time.monotonic() - began < limit
+            watch.kill()
+            with pytest.raises(Closed):
+                read_console(session, "nothing more")
+        wait_until(lambda: "start /nodes/s1/console/session (skipreplay), asked by root" in mgt2.text,
+                   "mgt2 to log the console")
+        site.heal()

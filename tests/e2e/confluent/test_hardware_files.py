@@ -1,4 +1,4 @@
-"""A file for each node, as with `nodefirmware n1-n150 update '/fw/{node}.bin'`."""
+"""A file for each node, as with `nodefirmware s1-s150 update '/fw/{node}.bin'`."""
 
 import contextlib
 import hashlib
@@ -11,22 +11,21 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
-from harness.confluent.hardware import managed, states, with_programs
-from harness.etcd.hosting import External
+from harness.confluent.hardware import simulate, start_simulating, states
 from harness.member.wire import DESCRIPTOR
 
-NODES = [f"n{i}" for i in range(1, 151)]
+NODES = [f"s{i}" for i in range(1, 151)]
 OF_MGT2 = NODES[50:100]
+JOBS = "inventory/firmware/updates/active"
+
+pytestmark = pytest.mark.confluent
 
 
 @pytest.fixture(name="servers", scope="module")
 def make_servers(shared_site):
-    world = shared_site(etcd=External(), confluent=None)
-    members = with_programs(world, "--any")
-    managed(members, len(NODES))
-    yield members
-    for program in world.hardware.values():
-        program.process.kill()
+    site = start_simulating(shared_site)
+    simulate(site, len(NODES))
+    return site.agents
 
 
 @contextlib.contextmanager
@@ -47,12 +46,18 @@ def pass_files(session, nodes):
 
 
 def update(session, nodes):
-    session.send({"operation": "create", "path": f"/noderange/{','.join(nodes)}/inventory/firmware/updates/active",
+    session.send({"operation": "create", "path": f"/noderange/{','.join(nodes)}/{JOBS}",
                   "parameters": {"filename": "/fw/{node}.bin"}})
 
 
+def results(session):
+    """By node. Confluent names the node of a new job only in the job's path."""
+    return states({"databynode": {frame["created"].split("/")[1]: frame}} if "created" in frame else frame
+                  for frame in session.answer())
+
+
 def updated(nodes):
-    return {node: {"created": hashlib.sha256(node.encode()).hexdigest()} for node in nodes}
+    return {node: {"created": f"nodes/{node}/{JOBS}/{hashlib.sha256(node.encode()).hexdigest()}"} for node in nodes}
 
 
 def test_each_node_gets_its_own_file(servers):
@@ -61,7 +66,7 @@ def test_each_node_gets_its_own_file(servers):
             pass_files(session, NODES[:30])
         pass_files(session, NODES[30:])
         update(session, NODES)
-        assert states(session.answer()) == updated(NODES)
+        assert results(session) == updated(NODES)
 
 
 def test_commands_that_run_together_wait_for_their_turn(servers):
@@ -72,16 +77,16 @@ def test_commands_that_run_together_wait_for_their_turn(servers):
         for session in sessions:
             update(session, OF_MGT2)
         for session in sessions:
-            assert states(session.answer()) == updated(OF_MGT2)
+            assert results(session) == updated(OF_MGT2)
 
 
 def test_a_file_that_can_not_be_read_fails_only_its_node(servers):
     with servers[0].session(timeout=EVENTUALLY) as session, open("/dev/zero", "rb") as f:
         pass_files(session, OF_MGT2)
-        session.send_descriptor({"filename": "/fw/n51.bin", "mode": "rb"}, f.fileno())
+        session.send_descriptor({"filename": "/fw/s51.bin", "mode": "rb"}, f.fileno())
         update(session, OF_MGT2)
-        found = states(session.answer())
-    assert found.pop("n51")["error"] == "/fw/n51.bin is not a regular file"
+        found = results(session)
+    assert found.pop("s51")["error"] == "/fw/s51.bin is not a regular file"
     assert found == updated(OF_MGT2[1:])
 
 
@@ -93,7 +98,7 @@ def test_beyond_the_limit_of_files_each_node_without_one_has_an_error(servers):
         with servers[0].session(timeout=EVENTUALLY) as session:
             pass_files(session, NODES)
             update(session, NODES[:7])
-            found = states(session.answer())
+            found = results(session)
     finally:
         resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
     for node in NODES[:5]:
@@ -103,24 +108,25 @@ def test_beyond_the_limit_of_files_each_node_without_one_has_an_error(servers):
 
 def test_a_file_behind_a_forwarded_socket_has_that_reason(servers):
     """ssh passes the bytes on, but not the descriptor."""
-    body = json.dumps({"filename": "/fw/n1.bin", "mode": "rb"}).encode()
+    body = json.dumps({"filename": "/fw/s1.bin", "mode": "rb"}).encode()
     with servers[0].session(timeout=EVENTUALLY) as session:
         session.sock.sendall(struct.pack("!I", DESCRIPTOR << 24 | len(body)) + body)
-        update(session, ["n1"])
+        update(session, ["s1"])
         assert "was not sent, because an open file can't pass through a forwarded socket" in \
-            states(session.answer())["n1"]["error"]
+            results(session)["s1"]["error"]
 
 
 def test_a_request_takes_few_streams_and_names_all_nodes_of_a_lost_manager(servers):
     def streams():
         return servers[0].raw_show(True)["channel"]["streams"]
-    program = servers[0].world.hardware["mgt2"]
+    site = servers[0].world
+    confluent = site.servers[1].process("confluent")
     with servers[0].session(timeout=EVENTUALLY) as session:
         pass_files(session, OF_MGT2)
-        program.process.stop()
+        confluent.stop()
         update(session, OF_MGT2)
         wait_until(lambda: streams() == 8, "the request to have 8 streams")
-        program.process.kill()
-        found = states(session.answer())
-    program.start()
+        confluent.kill()
+        found = results(session)
+    site.heal()
     assert {node for node, about in found.items() if "mgt2" in about["error"]} == set(OF_MGT2)

@@ -1,13 +1,59 @@
-"""Members with a stand-in for confluent behind each, and nodes that they manage."""
+"""Nodes with simulated hardware: behind confluents that follow, or behind programs that are fed."""
 
 import os
+import pathlib
+import shutil
 
 from .. import EVENTUALLY
+from ..standins.follower_hardware import CONSOLE, METHOD
 from ..standins.standin import StandIn
+from .confluents import followers
+
+PLUGINS = "/opt/confluent/lib/python/confluent/plugins/hardwaremanagement"
+WITH_CONSOLE = f"console.method={CONSOLE}"
+
+
+def add_plugin(server):
+    if server.confluent:
+        folder = pathlib.Path(server.agent.home, "plugins")
+        folder.mkdir()
+        shutil.copy(pathlib.Path(__file__).with_name("simulated.py"), folder)
+        server.system.run("mount", "-n", "-t", "overlay", "-o", f"lowerdir={folder}:{PLUGINS}", "overlay", PLUGINS)
+
+
+def start_simulating(make_site, **arguments):
+    """A started Site whose confluents can have simulated nodes. simulated.py says what those answer."""
+    return make_site(confluent=followers(add_plugin), **arguments).start()
+
+
+def simulate(site, count, *attributes, prefix="s"):
+    """Creates s1, s2, …; the first third is managed by mgt1, and so on. {node: its manager}"""
+    managers = {}
+    for number, server in enumerate(site.servers):
+        first, last = count * number // 3 + 1, count * (number + 1) // 3
+        managers |= {f"{prefix}{i}": server.title for i in range(first, last + 1)}
+        site.run(f"nodedefine {prefix}[{first}:{last}] hardwaremanagement.method={METHOD} collective.manager={server}",
+                 *attributes)
+    site.serving()
+    return managers
+
+
+def open_console(session, node):
+    session.send({"operation": "start", "path": f"/nodes/{node}/console/session", "parameters": {"skipreplay": "True"}})
+    assert session.receive() == {"started": 1}
+    session.receive()  # from now on it gets the output
+
+
+def read_console(session, text):
+    """Until it has shown the text, in however many frames."""
+    seen = ""
+    while text not in seen:
+        frame = session.receive()
+        seen += frame if isinstance(frame, str) else ""
 
 
 def with_programs(world, *args, **options):
-    """mgt1, mgt2 and mgt3; world.hardware has the programs by member. args: for the stand-ins."""
+    """mgt1, mgt2 and mgt3, which feed; world.hardware has the programs by member. args: for the stand-ins."""
     world.hardware = {}
     members = []
     for number in (1, 2, 3):

@@ -89,9 +89,8 @@ def copy_sources(machine, *patterns):
 class Server(Machine):
     def place(self):
         """Installs confluent, and does not start it."""
-        copy_sources(self, "harness/**/__init__.py", "harness/standins/standin.py", "harness/standins/conversations.py",
-                     "harness/base/paths.py", "harness/base/process.py", "harness/base/wait.py",
-                     "harness/member/wire.py")
+        copy_sources(self, "harness/**/__init__.py", "harness/standins/standin.py", "harness/base/paths.py",
+                     "harness/base/process.py", "harness/base/wait.py", "harness/member/wire.py")
         self.write("/opt/standin/ask.py", ASK)
         self.write("/etc/systemd/system/confluent.service", UNIT)
         self.shell("useradd -r confluent; systemctl daemon-reload")
@@ -171,7 +170,7 @@ def interrupted(server, command):
 
 def make_follower(machine):
     """Lets the machine's confluent follow an agent from its next start on."""
-    copy_sources(machine, "harness/standins/follower*.py", "recorded/*.json")
+    copy_sources(machine, "harness/standins/follower*.py", "harness/standins/conversations.py", "recorded/*.json")
     machine.write("/opt/confluent/bin/confluent", CONFLUENT, "0755")
     machine.write("/opt/confluent/bin/confluentdbutil", DBUTIL, "0755")
     machine.write("/etc/confluent/cfg/globals", f"{MASTER_KEY} {UUID}")

@@ -20,6 +20,7 @@ import msgpack
 from ..member.wire import TEXT
 from .follower_database import CANDIDATES, MANAGER, Database, recorded, replaced
 from .follower_discovery import Discovery
+from .follower_hardware import Client, Hardware
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
 from .follower_logs import Logs
 from .follower_video import Video
@@ -46,6 +47,7 @@ class Program:
         self.link = Link(self.database, self.recording, folder, leader_port)
         self.power = {}
         self.discovery = Discovery(self.database, version)
+        self.hardware = Hardware(self.database)
         self.video = Video(self.database, os.path.dirname(path))
         self.no_bmcs = os.path.join(folder, "no-bmcs")  # while this file exists, no BMC answers
         self.logs = Logs(folder, lambda: set() if os.path.exists(self.no_bmcs) else set(self.database.consoles))
@@ -77,12 +79,12 @@ class Program:
                 os._exit(0)
             if operation == "start":
                 return self.console(frames, path.split("/")[2])
-            for frame in self.answer(operation, path.strip("/").split("/"), request.get("parameters") or {}):
+            for frame in self.answer(frames, operation, path.strip("/").split("/"), request.get("parameters") or {}):
                 frames.send(frame)
             frames.send({"_requestdone": 1})
             request = frames.receive()
 
-    def answer(self, operation, parts, parameters):
+    def answer(self, client, operation, parts, parameters):
         if parts[0] == "noderange" and parts[2:3] == ["nodes"] and parts[3:]:
             parts = parts[2:]
         if parts[0] == "version":
@@ -121,6 +123,8 @@ class Program:
                 return self.answers["mark alone"]
             if parts[2:] in (["console", "ikvm"], ["console", "ikvm_methods"]):
                 return self.video.answer(operation, parts, parameters)
+            if self.hardware.has(names):
+                return self.hardware.answer(client, operation, parts, names, parameters)
             if parts[2:] != ["power", "state"]:
                 return self.answers["mark alone"]
         states = {}
@@ -185,8 +189,10 @@ class Program:
             self.database.watch(node)
         frames.send(self.answers["start"][0])
         frames.send(f"{node} at {self.database.name}\r\n".encode(), TEXT)
+        client = select.poll()  # select() fails beside a thousand other clients
+        client.register(frames.sock, select.POLLIN)
         while node in self.database.nodes:
-            if not select.select([frames.sock], [], [], 0.1)[0]:
+            if not client.poll(100):
                 continue
             typed = frames.receive()
             if isinstance(typed, dict) and typed["operation"] == "stop":
@@ -389,10 +395,10 @@ class Control:
         return 500 if self.write(second["function"], *args) else status["right key"]
 
 
-def listen(address, serve):
+def listen(address, serve, framing=Frames):
     """Each connection gets a thread."""
     def session(sock):
-        with contextlib.suppress(OSError), Frames(sock) as frames:
+        with contextlib.suppress(OSError), framing(sock) as frames:
             serve(frames)
 
     def accept():
@@ -412,7 +418,7 @@ def main():
     path, folder, port, leader_port, version = sys.argv[1:]
     program = Program(path, folder, int(leader_port), version)
     listen(("127.0.0.1", int(port)), program.serve_port)
-    listen(path, program.serve_socket)
+    listen(path, program.serve_socket, Client)
     listen(path + ".control", Control(program).serve)
     while True:
         time.sleep(3600)

@@ -1,21 +1,16 @@
 """A small program in confluent's place: it speaks the protocol of confluent's socket for nodes that exist in its memory
-only. Run as a program: standin.py SOCKET [--any] [--restarts] [--slow SECONDS] [--pace SECONDS] [--large BYTES] [--recorded]
-[--database FILE] [--protocol WORD] [--version WORD].
+only. Run as a program: standin.py SOCKET [--any] [--restarts] [--pace SECONDS] [--database FILE]
+[--protocol WORD] [--version WORD].
 
---any: every node exists, without having been created. --slow: each answer takes that long. --pace: so does each of its
-frames. --large: length of a node's event log. --recorded: answers are those of conversations.py, where it has one.
---database: the nodes are read from the file and written to it, as with a confluent of
-its own. --protocol: the version in its greeting.
-A node's power state and what it was told are kept; a console repeats what is typed. What was asked is printed, a request
-a line. --restarts: after `shutdown` it begins anew, empty, as confluent does under systemd."""
+--any: every node exists, without having been created. --pace: each frame of an answer takes that long. --database: the
+nodes are read from the file and written to it, as with a confluent of its own. --protocol: the version in its greeting.
+A node's power state and what it was told are kept; a console repeats what is typed. What was asked is printed, a
+request a line. --restarts: after `shutdown` it begins anew, empty, as confluent does under systemd."""
 
 import argparse
-import array
-import hashlib
 import json
 import os
 import re
-import socket
 import socketserver
 import struct
 import sys
@@ -25,8 +20,7 @@ import time
 from ..base.paths import E2E
 from ..base.process import Service
 from ..base.wait import wait_until
-from ..member.wire import DESCRIPTOR, JSON, TEXT, Session
-from .conversations import recorded
+from ..member.wire import JSON, TEXT, Session
 
 # Where confluent lists its jobs; the first three are below a node.
 FIRMWARE, MEDIA, SUPPORT = "inventory/firmware/updates/active", "media/uploads", "support/servicedata"
@@ -158,14 +152,6 @@ class Nodes:
 class Connection(socketserver.BaseRequestHandler):
     """One client. Answers requests in order, as confluent does."""
 
-    def setup(self):
-        self.files = {}
-        self.descriptors = []
-
-    def finish(self):
-        for fd in self.files.values():
-            os.close(fd)
-
     def send(self, value, kind=JSON):
         body = value if isinstance(value, bytes) else json.dumps(value, separators=(",", ":")).encode()
         self.request.sendall(struct.pack("!I", kind << 24 | len(body)) + body)
@@ -173,12 +159,7 @@ class Connection(socketserver.BaseRequestHandler):
     def exactly(self, count):
         data = b""
         while len(data) < count:
-            piece, ancillary, _, _ = self.request.recvmsg(count - len(data), socket.CMSG_SPACE(64))
-            for level, kind, content in ancillary:
-                if (level, kind) == (socket.SOL_SOCKET, socket.SCM_RIGHTS):
-                    found = array.array("i")
-                    found.frombytes(content[:len(content) - len(content) % found.itemsize])
-                    self.descriptors += found
+            piece = self.request.recv(count - len(data))
             if not piece:
                 raise ConnectionError
             data += piece
@@ -193,9 +174,7 @@ class Connection(socketserver.BaseRequestHandler):
                 if not head & 0xffffff:
                     return
                 body = self.exactly(head & 0xffffff)
-                if head >> 24 == DESCRIPTOR:
-                    self.files[json.loads(body)["filename"]] = self.descriptors.pop(0)
-                elif head >> 24 == JSON and not self.serve(json.loads(body)):
+                if head >> 24 == JSON and not self.serve(json.loads(body)):
                     return
         except ConnectionError:
             pass
@@ -209,7 +188,6 @@ class Connection(socketserver.BaseRequestHandler):
             os.execv(sys.executable, [sys.executable, "-m", "harness.standins.standin", *sys.argv[1:]])
         if operation == "shutdown":
             os._exit(0)
-        time.sleep(self.server.slow)
         if operation == "start":
             self.console(path)
             return False
@@ -266,9 +244,6 @@ class Connection(socketserver.BaseRequestHandler):
     def about(self, operation, name, rest, parameters):
         """The frames about one node."""
         nodes = self.server.nodes
-        known = self.server.recorded.get((operation, "/".join(rest)), {}).get(name)
-        if known:
-            return known
         if rest[0] == "attributes":
             if operation == "update":
                 nodes.set(name, parameters)
@@ -277,11 +252,6 @@ class Connection(socketserver.BaseRequestHandler):
             if operation == "update":
                 nodes.power[name] = parameters["state"]
             return [{"state": {"value": nodes.power.get(name, "on")}}]
-        if rest[:2] == ["inventory", "firmware"] and "filename" in parameters:
-            with os.fdopen(self.files[parameters["filename"]], "rb", closefd=False) as f:
-                return [{"created": hashlib.sha256(f.read()).hexdigest()}]
-        if rest[0] == "events":
-            return [{"events": ["x" * self.server.large]}]
         if rest[0] == "description":
             return [{"description": {"value": self.server.server_address}}]
         return [{"errorcode": 404, "error": "Target not found"}]
@@ -330,10 +300,7 @@ def main():
     parser.add_argument("socket")
     parser.add_argument("--any", action="store_true")
     parser.add_argument("--restarts", action="store_true")
-    parser.add_argument("--slow", type=float, default=0)
     parser.add_argument("--pace", type=float, default=0)
-    parser.add_argument("--large", type=int, default=0)
-    parser.add_argument("--recorded", action="store_true")
     parser.add_argument("--database")
     parser.add_argument("--protocol", default="v4")
     parser.add_argument("--version", default="stand-in")
@@ -343,8 +310,7 @@ def main():
     with Server(options.socket, Connection) as server:
         server.nodes = Nodes(options.any, options.database)
         server.restarts, server.protocol, server.version = options.restarts, options.protocol, options.version
-        server.slow, server.pace, server.large = options.slow, options.pace, options.large
-        server.recorded = recorded() if options.recorded else {}
+        server.pace = options.pace
         server.serve_forever()
 
 
