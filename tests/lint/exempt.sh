@@ -6,7 +6,7 @@ cd "${top_srcdir:-.}" || exit 99
 # shellcheck source=tests/lint/lib.sh
 . tests/lint/lib.sh
 
-limit=1076
+limit=1070
 files=$(grep -v '^#' tests/lint/exempt.txt) || exit 99
 count=0
 for file in $files; do
