@@ -10,40 +10,44 @@
 #include "model/db.h"
 #include "record/orders.h"
 
-/* True: the sound members lack some of this member's BMCs, and can take none of its nodes that have one. */
-static bool are_cut_off(
+/* Nodes without a BMC count only if no sound candidate lacks the BMC of another node. */
+static bool can_take_a_node(
 	struct member *member, const char *const *names, size_t n, const struct bitset *sound)
 {
 	const struct db *db = replica_db(member_replica(member));
 	CLEANUP(bmc_reach_freep) struct bmc_reach *reach = NULL;
 	CLEANUP(candidates_freep) struct candidates *candidates = NULL;
-	bool lacks = false;
+	bool all_reach, takes_one = false, lacks_bmc = false;
 	uint32_t node, i;
 
 	if (!db)
-		return false;
+		return true;
 	reach = bmc_reach_new(member_replica(member), names, n);
-	if (bmc_reach_is_plain(reach))
-		return false;
+	all_reach = bmc_reach_is_plain(reach);
 	candidates = candidates_new(db, names, n);
 	bitset_foreach (node, db_managed_by(db, member_name(member))) {
 		const struct bitset *allowed = candidates_of(candidates, node, NULL, NULL);
 		struct db_value bmc;
 
-		if (!allowed || !db_node_value(db, node, "hardwaremanagement.manager", &bmc) ||
-			!bmc.len)
+		if (!allowed)
 			continue;
 		bitset_foreach (i, allowed) {
 			const enum reach_state state = bmc_reach_of(reach, i, node);
 
 			if (!bitset_has(sound, i))
 				continue;
-			if (state < REACH_LOST && state != REACH_PROBING)
-				return false;
-			lacks = true;
+			if (all_reach)
+				return true;
+			if (!db_node_value(db, node, "hardwaremanagement.manager", &bmc) ||
+				!bmc.len)
+				takes_one = true;
+			else if (state < REACH_LOST && state != REACH_PROBING)
+				return true;
+			else
+				lacks_bmc = true;
 		}
 	}
-	return lacks;
+	return takes_one && !lacks_bmc;
 }
 
 bool successor_exists(struct member *member, const struct orders *orders, bool or_failing)
@@ -61,5 +65,5 @@ bool successor_exists(struct member *member, const struct orders *orders, bool o
 			(or_failing && orders_is_failing(orders, names[i])))
 			bitset_add(&sound, i);
 	}
-	return !bitset_empty(&sound) && !are_cut_off(member, names, MIN(n, ROSTER_MAX), &sound);
+	return !bitset_empty(&sound) && can_take_a_node(member, names, MIN(n, ROSTER_MAX), &sound);
 }

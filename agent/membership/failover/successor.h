@@ -7,8 +7,8 @@
 struct member;
 struct orders;
 
-/* True: another member is active and has no outage. If such members lack some of this member's BMCs (failover/bmc_reach.h),
- * one of them must be a candidate of one of its nodes, and reach that BMC.
+/* True: another member is active, has no outage, and is a candidate of one of this member's nodes. If such candidates lack
+ * some of this member's BMCs (failover/bmc_reach.h), one of them must reach the BMC of its node.
  * or_failing: a member counts although it lacks its guard or its port, because the planner still gives it nodes. */
 bool successor_exists(struct member *member, const struct orders *orders, bool or_failing);
 

@@ -57,7 +57,7 @@ exec "$@"
 @pytest.mark.takes(70)
 @since(4, why="it has no watchdog")
 def test_a_longer_watchdog_of_the_unit_is_followed(new_site):
-    """The delay is shorter, but no other member could take the node."""
+    """The delay is shorter, but the other member is no candidate of the node."""
     watchdog = HANG + 3 * KEEPALIVE
 
     def install_unit(server):
@@ -66,7 +66,10 @@ def test_a_longer_watchdog_of_the_unit_is_followed(new_site):
         server.agent.enter = [*server.agent.enter, "unshare", "--mount", "sh", "-euc", WITH_UNIT, "sh",
                               os.path.basename(server.group.path), f"[Service]\nWatchdogSec={watchdog}s"]
 
-    (server,) = new_site(confluent=followers(install_unit), hardware={"delay": 15}).start(1).servers
+    site = new_site(confluent=followers(install_unit), hardware={"delay": 15}).start(2)
+    site.run("nodeattrib n1 collective.managercandidates=mgt1")
+    site.run("nodeattrib probe -c deployment.pendingprofile")
+    server = site.servers[0]
     process = server.process("confluent")
     began = time.monotonic()
     with shipped.stalled("confluent", server):

@@ -17,6 +17,10 @@ static const struct {
 	bool or_failing, mgt3_gone;
 } cases[] = {
 	{true, "mgt1,mgt2"},
+	{false, "mgt1"},
+	{false, "mgt1,spare"},
+	{false, "mgt1,mgt3", .mgt3_gone = true},
+	{false, "mgt1,mgt2", .key = PREFIX "outages/mgt2", .value = "{}"},
 	{false, "mgt1,mgt2", "lost", "n1,n2"},
 	{false, "mgt1,mgt2", "due", "n1,n2"},
 	{false, "mgt1,mgt2", .key = PREFIX "reach/mgt2", .value = PROBING},
@@ -32,7 +36,7 @@ static const struct {
 	{false, "mgt[1:3]", .key = PREFIX "outages/mgt2", .value = "{}", .mgt3_gone = true},
 };
 
-START_TEST(a_member_that_reaches_none_of_the_bmcs_is_no_successor)
+START_TEST(a_successor_is_a_sound_candidate_that_reaches_a_bmc)
 {
 	world_begin();
 	world_nodes(1, 3, "", "mgt1", cases[_i].candidates);
@@ -52,11 +56,28 @@ START_TEST(a_member_that_reaches_none_of_the_bmcs_is_no_successor)
 }
 END_TEST
 
+START_TEST(only_the_candidates_of_its_own_nodes_count)
+{
+	world_begin();
+	world_nodes(4, 4, "", "mgt3", "mgt2,mgt3");
+	world_sync();
+	ck_assert(!successor_exists(world.env.member, world.orders, false));
+	kv_put(&world.kv, PREFIX "nodes/n4/collective.manager", "mgt1");
+	world_sync();
+	ck_assert(successor_exists(world.env.member, world.orders, false));
+	kv_put(&world.kv, PREFIX "nodes/n4/collective.managercandidates", "");
+	world_sync();
+	ck_assert(!successor_exists(world.env.member, world.orders, false));
+	world_end();
+}
+END_TEST
+
 TCase *successor_case(void)
 {
 	TCase *t = tcase_create("successor");
 
 	tcase_add_loop_test(
-		t, a_member_that_reaches_none_of_the_bmcs_is_no_successor, 0, ARRAY_SIZE(cases));
+		t, a_successor_is_a_sound_candidate_that_reaches_a_bmc, 0, ARRAY_SIZE(cases));
+	tcase_add_test(t, only_the_candidates_of_its_own_nodes_count);
 	return t;
 }
