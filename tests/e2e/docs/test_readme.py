@@ -54,7 +54,7 @@ def test_the_readme_works_as_typed_without_confluent(new_site, tmp_path):
         if not command.startswith(("collective hardware enable", "nodepower")):
             room.shell(command, server)
     assert sorted(site.managers().values()) == sorted(2 * list(room.servers))
-    ((look,),) = blocks("A look with etcdctl", "../README.md")
+    ((look,),) = blocks("Read the database with etcdctl", "../README.md")
     assert "/confluent/nodes/n1/collective.manager" in room.shell(look, "mgt1")
     room.lose("mgt3")
     wait_for_screen(lambda: room.shell(after[1], after[0]), wanted, confluent=False)
