@@ -102,7 +102,7 @@ def test_a_reader_stays_a_reader(servers, other):
 @pytest.mark.usefixtures("short_leases")
 def test_a_member_that_is_gone(new_site):
     mgt1, mgt2, mgt3 = make(new_site)
-    for server in mgt1.world.servers:
+    for server in mgt1.world.servers[1:]:
         server.process("confluent").expect_exit()  # its guard ends it with the lease
     with Session(way(mgt1, "mgt3")) as session:
         session.send({"collective": {"operation": "watch"}})

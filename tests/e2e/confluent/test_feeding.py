@@ -1,9 +1,11 @@
 """Each member's program for hardware has the nodes that the member manages, with all that it needs for them."""
 
+import hashlib
 import os
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.base.wait import holds_for, wait_until
 from harness.member.agent import AGENT
 from harness.member.guard import Group, Guard
@@ -84,6 +86,16 @@ def test_a_node_follows_its_manager_and_requests_wait_for_it(servers, world):
         assert session.ask("retrieve", "/nodes/n2/power/state") == [{"state": {"value": "on"}}]
     has(world, "mgt1", ["n1"])
     has(world, "mgt2", ["n2", "n3", "n4"])
+
+
+def test_a_passed_file_reaches_the_program_of_each_manager(servers, tmp_path):
+    path = tmp_path / "fw.bin"
+    path.write_bytes(b"image")
+    for node in ("n1", "n3"):
+        with servers[0].session(timeout=EVENTUALLY) as session, open(path, "rb") as f:
+            session.send_descriptor({"filename": str(path), "mode": "rb"}, f.fileno())
+            assert session.ask("create", f"/nodes/{node}/media/uploads", {"filename": str(path)}) == [
+                {"created": hashlib.sha256(b"image").hexdigest()}]
 
 
 @pytest.mark.usefixtures("short_leases")

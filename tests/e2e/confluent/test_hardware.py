@@ -23,6 +23,7 @@ def make_site(shared_site):
     """Each of three members manages two of s1 to s6, and one of n1 to n3, which have BMCs."""
     site = start_simulating(shared_site)
     simulate(site, 6, WITH_CONSOLE)
+    site.servers[0].has_consoles("n1", "s1", "s2")
     return site
 
 
@@ -61,7 +62,6 @@ def test_more_than_a_thousand_commands_reach_one_manager(servers):
 
 @pytest.mark.smoke
 def test_a_console_goes_both_ways_through_its_manager(site, servers):
-    site.servers[0].has_consoles("n1", "s1", "s2")
     with servers[2].session(timeout=EVENTUALLY) as session:
         open_console(session, "s1")
         session.send(b"hello\r", TEXT)
@@ -197,3 +197,4 @@ def test_a_command_says_the_same_as_at_the_socket_of_the_managers_confluent(site
         answer = server.tool(*command.split(), **how)
         return answer.rc, answer.out, answer.err
     assert said(site.servers[0]) == said(site.servers[1], direct=True)
+    assert site.servers[0].tool("nodepower", "n2").out == "n2: on\n"

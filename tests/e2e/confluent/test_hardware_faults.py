@@ -6,7 +6,8 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
-from harness.confluent.hardware import WITH_CONSOLE, open_console, read_console, simulate, start_simulating, states
+from harness.confluent.hardware import (WITH_CONSOLE, healing, open_console, read_console, simulate, start_simulating,
+                                        states)
 from harness.member.wire import TEXT, Closed
 from harness.network.networks import Namespaces
 from harness.standins.follower_hardware import MUTE
@@ -40,7 +41,7 @@ def test_each_of_1000_nodes_is_answered_once(large_site, fault, amid):
     """Those of the lost manager with an error that names it, the others as if nothing had happened."""
     site, managers = large_site
     frames = []
-    with site.servers[1].may_lose("confluent"), site.agents[0].session(timeout=EVENTUALLY) as session:
+    with healing(site, site.servers[1]), site.agents[0].session(timeout=EVENTUALLY) as session:
         if not amid:
             FAULTS[fault](site)
         session.send({"operation": "retrieve", "path": f"/noderange/s1-s{COUNT}/power/state"})
@@ -51,8 +52,6 @@ def test_each_of_1000_nodes_is_answered_once(large_site, fault, amid):
         began = time.monotonic()
         found = states(frames + session.answer())
         site.seen(f"{fault}: answered after {time.monotonic() - began:.1f} s")
-        site.wire.heal()
-        site.heal()
     assert found.keys() == managers.keys()
     lost = {node: about for node, about in found.items() if about != {"state": {"value": "on"}}}
     assert all(about["errorcode"] == 503 and "mgt2" in about["error"] for about in lost.values())
@@ -67,7 +66,7 @@ def test_a_console_comes_back_after_its_manager_was_lost(new_site):
     site = start_simulating(new_site)
     simulate(site, 3, WITH_CONSOLE, "collective.managercandidates=mgt1,mgt2")
     mgt1, _, mgt3 = site.agents
-    with site.servers[0].may_lose("confluent"):
+    with healing(site, site.servers[0]):
         with mgt3.session(timeout=EVENTUALLY) as session:
             open_console(session, "s1")
             mgt1.kill()
@@ -81,7 +80,6 @@ def test_a_console_comes_back_after_its_manager_was_lost(new_site):
             session.send(b"hello\r", TEXT)
             read_console(session, "hello\r")
         assert mgt3.request("retrieve", "/nodes/s1/description") == [{"description": {"value": "mgt2"}}]
-        site.heal()
 
 
 @pytest.mark.timing
@@ -106,7 +104,7 @@ def test_an_agent_stops_with_a_console_and_a_watch_open(new_site, limit):
     site = start_simulating(new_site)
     simulate(site, 3, WITH_CONSOLE)
     mgt2 = site.agents[1]
-    with site.servers[1].may_lose("confluent"):
+    with healing(site, site.servers[1]):
         with mgt2.spawn("watch") as watch, mgt2.session(timeout=EVENTUALLY) as session:
             assert watch.stdout.readline()
             open_console(session, "s1")
@@ -118,4 +116,3 @@ def test_an_agent_stops_with_a_console_and_a_watch_open(new_site, limit):
                 read_console(session, "nothing more")
         wait_until(lambda: "start /nodes/s1/console/session (skipreplay), asked by root" in mgt2.text,
                    "mgt2 to log the console")
-        site.heal()

@@ -11,7 +11,7 @@ import pytest
 
 from harness import EVENTUALLY
 from harness.base.wait import wait_until
-from harness.confluent.hardware import simulate, start_simulating, states
+from harness.confluent.hardware import healing, simulate, start_simulating, states
 from harness.member.wire import DESCRIPTOR
 
 NODES = [f"s{i}" for i in range(1, 151)]
@@ -121,12 +121,11 @@ def test_a_request_takes_few_streams_and_names_all_nodes_of_a_lost_manager(serve
         return servers[0].raw_show(True)["channel"]["streams"]
     site = servers[0].world
     confluent = site.servers[1].process("confluent")
-    with servers[0].session(timeout=EVENTUALLY) as session:
+    with healing(site, site.servers[1]), servers[0].session(timeout=EVENTUALLY) as session:
         pass_files(session, OF_MGT2)
         confluent.stop()
         update(session, OF_MGT2)
         wait_until(lambda: streams() == 8, "the request to have 8 streams")
         confluent.kill()
         found = results(session)
-    site.heal()
     assert {node for node, about in found.items() if "mgt2" in about["error"]} == set(OF_MGT2)

@@ -13,6 +13,7 @@ import pytest
 
 from harness.base.paths import TOP
 from harness.base.wait import wait_until
+from harness.confluent.confluents import StandIns
 from harness.confluent.following import make_certificate
 from harness.confluent.hardware import managed, with_programs
 from harness.confluent.real import at_debug_socket
@@ -32,53 +33,64 @@ def refused(member, *words):
     return answer.out + answer.err
 
 
-@pytest.fixture(name="members")
-def make_members(world):
-    """mgt2 manages n101 to n200."""
-    members = with_programs(world, "--any")
-    managed(members, 300)
-    wait_until(lambda: all(row["confluent"] for row in members[0].ask("status")["members"]), "the programs")
+def wait_until_ready(members):
+    wait_until(lambda: all(row["confluent"] for row in members[0].ask("status")["members"]), "the confluents")
     for name in ("mgt2", "mgt3"):
         wait_until(lambda name=name: ok(members[0], "status", "--can-stop", name, "--force"), "all to be ready")
-    yield members
-    for program in world.hardware.values():
-        program.process.kill()
+
+
+@pytest.fixture(name="site")
+def make_site(new_site):
+    """mgt2 manages n101 to n200."""
+    site = new_site(confluent=StandIns())
+    site.start_servers(3)
+    site.run("nodedefine probe")
+    for server, nodes in zip(site.servers, ("n1-n100", "n101-n200", "n201-n300")):
+        site.run(f"nodedefine {nodes} hardwaremanagement.method=ipmi collective.manager={server}",
+                 "collective.managercandidates=mgt[1:3]")
+    site.serving()
+    wait_until_ready(site.agents)
+    return site
+
+
+def polls(server):
+    return server.control("count_job_polls")
 
 
 @pytest.mark.takes(15)
-def test_running_jobs_are_named_and_waited_for(world, members):
-    mgt1, program = members[0], world.hardware["mgt2"]
+def test_running_jobs_are_named_and_waited_for(site):
+    mgt1, (_, second, third) = site.agents[0], site.servers
     for kind, node, title in ((FIRMWARE, "n150", "firmware update of n150"), (MEDIA, "n101", "media upload of n101"),
                               (SUPPORT, "n200", "support data download of n200"),
                               (IMPORTS, "", "osdeploy import of one")):
         ok(mgt1, "status", "--can-stop", "mgt2")
-        program.job(kind, node, "one", "upload")
-        for member in members[:2]:
+        second.control("job", kind, node, "one", "upload")
+        for member in site.agents[:2]:
             for words in (["status", "--can-stop"], ["drain"], ["drain", "--stop"]):
                 assert f"confluent on mgt2 is busy: {title} (upload, 28%) (wait, or use --force)\n" in refused(
                     member, *words, "mgt2")
         ok(mgt1, "status", "--can-stop", "mgt3")
         ok(mgt1, "status", "--can-stop", "mgt2", "--force")
-        program.job(kind, node, "one", "deleted")
+        second.control("job", kind, node, "one", "deleted")
 
-    program.job(FIRMWARE, "n150", "two", "apply")
-    poll = "retrieve", f"/nodes/n150/{FIRMWARE}/two"
+    second.control("job", FIRMWARE, "n150", "two", "apply")
+    before = polls(second)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asked = pool.submit(ok, mgt1, "drain", "mgt2", "--stop", "--timeout", "1m")
-        wait_until(lambda: program.asked().count(poll) > 1, "two attempts")
-        assert not world.etcd.list(world.key("drains/"))
-        program.job(FIRMWARE, "n150", "two", "complete")
-        before = program.asked().count(poll)
-        wait_until(lambda: program.asked().count(poll) > before + 2, "the drain to wait for the job's client")
-        assert not world.etcd.list(world.key("drains/"))
-        program.job(FIRMWARE, "n150", "two", "deleted")
+        wait_until(lambda: polls(second) > before + 1, "two attempts")
+        assert not site.etcd.list(site.key("drains/"))
+        second.control("job", FIRMWARE, "n150", "two", "complete")
+        before = polls(second)
+        wait_until(lambda: polls(second) > before + 2, "the drain to wait for the job's client")
+        assert not site.etcd.list(site.key("drains/"))
+        second.control("job", FIRMWARE, "n150", "two", "deleted")
         assert "100 nodes moved" in asked.result()
     ok(mgt1, "undrain", "mgt2")
 
-    world.hardware["mgt3"].job(IMPORTS, "", "one", "copying")
+    third.control("job", IMPORTS, "", "one", "copying")
     assert "busy" not in ok(mgt1, "rebalance", "--dry-run")
     for number in range(201, 301):
-        world.hardware["mgt3"].job(FIRMWARE, f"n{number}", "1", "upload")
+        third.control("job", FIRMWARE, f"n{number}", "1", "upload")
     assert "Warning: confluent on mgt3 is busy" in ok(mgt1, "rebalance", "--dry-run")
     said = refused(mgt1, "rebalance")
     assert said.count("firmware update of") == 5 and ", and more" in said and "->" not in said
@@ -89,36 +101,41 @@ def test_running_jobs_are_named_and_waited_for(world, members):
 
 
 @pytest.mark.takes(15)
-def test_results_that_nobody_reads_do_not_refuse_a_drain(world, members):
+def test_results_that_nobody_reads_do_not_refuse_a_drain(site):
     for phase in ("complete", "error", "pending"):
-        world.hardware["mgt2"].job(FIRMWARE, "n150", phase, phase)
-    assert "100 nodes moved" in ok(members[0], "drain", "mgt2")
+        site.servers[1].control("job", FIRMWARE, "n150", phase, phase)
+    assert "100 nodes moved" in ok(site.agents[0], "drain", "mgt2")
 
 
 @pytest.mark.takes(20)
-def test_a_result_that_a_stalled_confluent_holds_refuses_a_drain(world, members):
-    program = world.hardware["mgt2"]
-    program.job(FIRMWARE, "n150", "1", "complete")
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        asked = pool.submit(refused, members[0], "drain", "mgt2")
-        wait_until(lambda: program.asked().count(("retrieve", f"/nodes/n150/{FIRMWARE}/1")) > 1, "a second pass")
-        program.process.stop()
+def test_a_result_that_a_stalled_confluent_holds_refuses_a_drain(site):
+    second = site.servers[1]
+    second.control("job", FIRMWARE, "n150", "1", "complete")
+    with second.may_lose("confluent"), concurrent.futures.ThreadPoolExecutor() as pool:
+        asked = pool.submit(refused, site.agents[0], "drain", "mgt2")
+        wait_until(lambda: polls(second) > 1, "a second pass")
+        second.process("confluent").stop()
         assert "mgt2 may be busy" in asked.result()
+        second.process("confluent").kill()
 
 
 @pytest.mark.takes(20)
-def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(world, members):
-    program = world.hardware["mgt2"]
-    program.job(MEDIA, "n120", "1", None)
-    assert "mgt2 may be busy; cannot list its jobs: Unexpected error" in refused(members[0], "drain", "mgt2")
-    program.process.kill()
-    wait_until(lambda: not members[0].ask("status")["members"][1]["confluent"], "the status to know")
-    assert "mgt2 is drained" in ok(members[0], "drain", "mgt2")
+def test_unknown_jobs_refuse_a_drain_but_a_dead_confluent_does_not(site):
+    second = site.servers[1]
+    second.control("job", MEDIA, "n120", "1", None)
+    assert "mgt2 may be busy; cannot list its jobs: Unexpected error" in refused(site.agents[0], "drain", "mgt2")
+    second.process("confluent").kill()
+    wait_until(lambda: not site.agents[0].ask("status")["members"][1]["confluent"], "the status to know")
+    assert "mgt2 is drained" in ok(site.agents[0], "drain", "mgt2")
 
 
 @pytest.mark.takes(15)
-def test_the_jobs_of_a_member_of_the_last_release_count(world, members):
-    mgt1, mgt2, _ = members
+def test_the_jobs_of_a_member_of_the_last_release_count(world):
+    mgt1, mgt2, _ = members = with_programs(world, "--any")
+    for program in world.hardware.values():
+        world.cleanup.callback(program.process.kill)
+    managed(members, 300)
+    wait_until_ready(members)
     ok(mgt1, "pause")
     mgt2.term()
     released.use_released(mgt2).start()

@@ -1,5 +1,6 @@
 """Nodes with simulated hardware: behind confluents that follow, or behind programs that are fed."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -36,6 +37,18 @@ def simulate(site, count, *attributes, prefix="s"):
                  *attributes)
     site.serving()
     return managers
+
+
+@contextlib.contextmanager
+def healing(site, server):
+    """For a fault that may cost the server its confluent. The site is whole afterwards, also if the test fails."""
+    with server.may_lose("confluent"):
+        try:
+            yield
+        finally:
+            if site.wire:
+                site.wire.heal()
+            site.heal()
 
 
 def open_console(session, node):

@@ -1,7 +1,8 @@
 """A plugin for the real confluent, for what no simulated BMC can do: thousands of nodes, long answers, and files.
 
 A node's description is the name of the server that answers. Its event log has 3 MB. An upload ends at once, and is
-named after the SHA-256 of its file. Its console repeats what is typed. With info.note=mute it never answers."""
+named after the SHA-256 of its file. Its console repeats what is typed. With info.note=mute it never tells its power
+state, and the other nodes of that request answer slowly."""
 
 import asyncio
 import hashlib
@@ -17,6 +18,7 @@ plugin_names = ("simulated", "xcatsimulated")
 
 ASYNCIO = inspect.iscoroutinefunction(core.handle_path)
 LOG_SIZE = 3 << 20
+PACE = 0.003
 power = {}
 
 
@@ -64,6 +66,7 @@ def answer(nodes, element, configmanager, inputdata):
 async def serve_with_asyncio(**request):
     found, waits = answer(**request)
     for message in found:
+        await asyncio.sleep(PACE if waits else 0)
         yield message
     if waits:
         await asyncio.Event().wait()
@@ -71,7 +74,9 @@ async def serve_with_asyncio(**request):
 
 def serve_with_eventlet(**request):
     found, waits = answer(**request)
-    yield from found
+    for message in found:
+        core.eventlet.sleep(PACE if waits else 0)
+        yield message
     if waits:
         core.eventlet.event.Event().wait()
 

@@ -89,8 +89,9 @@ def copy_sources(machine, *patterns):
 class Server(Machine):
     def place(self):
         """Installs confluent, and does not start it."""
-        copy_sources(self, "harness/**/__init__.py", "harness/standins/standin.py", "harness/base/paths.py",
-                     "harness/base/process.py", "harness/base/wait.py", "harness/member/wire.py")
+        copy_sources(self, "harness/**/__init__.py", "harness/standins/standin.py", "harness/standins/client.py",
+                     "harness/base/paths.py", "harness/base/process.py", "harness/base/wait.py",
+                     "harness/member/wire.py")
         self.write("/opt/standin/ask.py", ASK)
         self.write("/etc/systemd/system/confluent.service", UNIT)
         self.shell("useradd -r confluent; systemctl daemon-reload")

@@ -18,13 +18,14 @@ import time
 import msgpack
 
 from ..member.wire import TEXT
+from .client import Client
 from .follower_database import CANDIDATES, MANAGER, Database, recorded, replaced
 from .follower_discovery import Discovery
-from .follower_hardware import Client, Hardware
+from .follower_hardware import Hardware
 from .follower_link import LENGTH, Frames, Link, fingerprint, sized, spawn, tls_context
 from .follower_logs import Logs
 from .follower_video import Video
-from .standin import FIRMWARE, MEDIA, SUPPORT, say
+from .standin import JOBS, Jobs, say
 
 SECRET = ("secret.", "crypted.", "custom.nodesecret.")
 
@@ -48,6 +49,7 @@ class Program:
         self.power = {}
         self.discovery = Discovery(self.database, version)
         self.hardware = Hardware(self.database)
+        self.jobs = Jobs()
         self.video = Video(self.database, os.path.dirname(path))
         self.no_bmcs = os.path.join(folder, "no-bmcs")  # while this file exists, no BMC answers
         self.logs = Logs(folder, lambda: set() if os.path.exists(self.no_bmcs) else set(self.database.consoles))
@@ -92,8 +94,10 @@ class Program:
         if parts[0] in ("nodes", "noderange") and self.logs.failed and self.version < "4":
             return [{"errorcode": 500, "error": "Target Resource Unavailable - Filesystem full, free up space and "
                                                 "restart confluent service"}]
-        if parts == ["deployment", "importing"]:
-            return []
+        job = operation == "retrieve" and JOBS.fullmatch("/" + "/".join(parts))
+        if job and not job[1]:
+            with self.link.lock:
+                return self.jobs.read([""], job[2], job[3])
         if parts == ["uuid"]:
             return [{"uuid": {"value": self.link.uuid}}]
         if parts[0] == "discovery" or parts[0] == "networking" and parts[1:]:
@@ -117,8 +121,8 @@ class Program:
             if parts[0] == "nodegroups" and operation == "retrieve":
                 return self.group(parts[1], parts[2:])
             names = self.database.expand(parts[1]) if parts[0] in ("nodes", "noderange") and parts[1:] else []
-            if operation == "retrieve" and "/".join(parts[2:]) in (FIRMWARE, MEDIA, SUPPORT):
-                return []
+            if job:
+                return self.jobs.read(names, job[2], job[3])
             if not names or set(names) - self.database.nodes.keys():
                 return self.answers["mark alone"]
             if parts[2:] in (["console", "ikvm"], ["console", "ikvm_methods"]):
@@ -289,6 +293,14 @@ class Control:
 
     def count_discovery_requests(self):
         return self.program.discovery.requests
+
+    def job(self, *job):
+        """See Jobs.set()."""
+        with self.link.lock:
+            self.program.jobs.set(*job)
+
+    def count_job_polls(self):
+        return self.program.jobs.polls
 
     def hold_load(self, held):
         (self.link.may_load.clear if held else self.link.may_load.set)()

@@ -21,11 +21,12 @@ from ..base.paths import E2E
 from ..base.process import Service
 from ..base.wait import wait_until
 from ..member.wire import JSON, TEXT, Session
+from .client import Client
 
 # Where confluent lists its jobs; the first three are below a node.
 FIRMWARE, MEDIA, SUPPORT = "inventory/firmware/updates/active", "media/uploads", "support/servicedata"
 IMPORTS = "deployment/importing"
-JOBS = re.compile(f"(?:/node(?:s|range)/([^/]+))?/({FIRMWARE}|{MEDIA}|{SUPPORT}|{IMPORTS})/(.*)")
+JOBS = re.compile(f"(?:/node(?:s|range)/([^/]+))?/({FIRMWARE}|{MEDIA}|{SUPPORT}|{IMPORTS})/?(.*)")
 
 
 class StandIn:
@@ -55,11 +56,10 @@ class StandIn:
         with Session(self.path) as session:
             return session.ask("retrieve", "/stand-in")[0]
 
-    def job(self, kind, node, name, phase):
-        """Creates or changes a job. An import has the node "". Without a phase, reading the job fails. The phase
-        "deleted" removes it."""
+    def job(self, *job):
+        """See Jobs.set()."""
         with Session(self.path) as session:
-            session.ask("update", "/stand-in/jobs", {"key": [kind, node, name], "phase": phase})
+            session.ask("update", "/stand-in/jobs", {"job": job})
 
     def tell(self, name, attributes):
         """Sets attributes there, as the program itself does, or somebody who goes past the agent."""
@@ -88,6 +88,28 @@ def brackets(text):
     return [match[1] + number + rest for number in numbers for rest in brackets(match[3])]
 
 
+class Jobs:
+    """`polls` counts how often a single one was read."""
+
+    def __init__(self):
+        self.phases = {}
+        self.polls = 0
+
+    def set(self, kind, node, name, phase):
+        """An import has the node "". Without a phase, reading the job fails. The phase "deleted" removes it."""
+        self.phases[kind, node, name] = phase
+        if phase == "deleted":
+            del self.phases[kind, node, name]
+
+    def read(self, nodes, kind, name):
+        """Like confluent's, a list does not say whose the jobs are."""
+        if not name:
+            return [{"item": {"href": job}} for of_kind, node, job in self.phases if of_kind == kind and node in nodes]
+        self.polls += 1
+        phase = self.phases.get((kind, nodes[0], name))
+        return [{"phase": phase, "progress": 28.4} if phase else {"errorcode": 500, "error": "Unexpected error"}]
+
+
 class Nodes:
     """Attributes and states by name of node."""
 
@@ -97,7 +119,7 @@ class Nodes:
         self.lock = threading.Lock()
         self.attributes = {}
         self.power = {}
-        self.jobs = {}
+        self.jobs = Jobs()
         if database and os.path.exists(database):
             with open(database, encoding="utf-8") as f:
                 self.attributes = json.load(f)
@@ -127,14 +149,6 @@ class Nodes:
     def missing(self, names):
         return [n for n in names if not self.any_node and n not in self.attributes]
 
-    def read_jobs(self, noderange, kind, name):
-        """Like confluent's, a list does not say whose the jobs are."""
-        names = self.expand(noderange) if noderange else [""]
-        if not name:
-            return [{"item": {"href": job}} for its_kind, node, job in self.jobs if its_kind == kind and node in names]
-        phase = self.jobs.get((kind, names[0], name))
-        return [{"phase": phase, "progress": 28.4} if phase else {"errorcode": 500, "error": "Unexpected error"}]
-
     def pinned(self, text):
         """The nodes for a text such as pubkeys.tls!=,-custom.kept.pubkeys.tls=1"""
         pin, mark = re.fullmatch(r"([\w.]+)!=,-([\w.]+)=1", text).groups()
@@ -152,29 +166,23 @@ class Nodes:
 class Connection(socketserver.BaseRequestHandler):
     """One client. Answers requests in order, as confluent does."""
 
+    def setup(self):
+        self.client = Client(self.request)
+
+    def finish(self):
+        self.client.close()
+
     def send(self, value, kind=JSON):
         body = value if isinstance(value, bytes) else json.dumps(value, separators=(",", ":")).encode()
         self.request.sendall(struct.pack("!I", kind << 24 | len(body)) + body)
-
-    def exactly(self, count):
-        data = b""
-        while len(data) < count:
-            piece = self.request.recv(count - len(data))
-            if not piece:
-                raise ConnectionError
-            data += piece
-        return data
 
     def handle(self):
         try:
             self.send(f"Confluent -- {self.server.protocol} --".encode(), TEXT)
             self.send({"authpassed": 1})
             while True:
-                (head,) = struct.unpack("!I", self.exactly(4))
-                if not head & 0xffffff:
-                    return
-                body = self.exactly(head & 0xffffff)
-                if head >> 24 == JSON and not self.serve(json.loads(body)):
+                message = self.client.receive()
+                if isinstance(message, dict) and not self.serve(message):
                     return
         except ConnectionError:
             pass
@@ -211,11 +219,10 @@ class Connection(socketserver.BaseRequestHandler):
         if parts and parts[0] == "nodegroups":
             return [{"nodes": sorted(nodes.attributes)}] if len(parts) > 1 else [{"item": {"href": "everything/"}}]
         if parts == ["stand-in", "jobs"]:
-            nodes.jobs[tuple(parameters["key"])] = parameters["phase"]
-            nodes.jobs = {key: phase for key, phase in nodes.jobs.items() if phase != "deleted"}
+            nodes.jobs.set(*parameters["job"])
             return []
         if operation == "retrieve" and (match := JOBS.fullmatch(path)):
-            return nodes.read_jobs(*match.groups())
+            return nodes.jobs.read(nodes.expand(match[1]) if match[1] else [""], match[2], match[3])
         if parts == ["stand-in"]:
             return [nodes.attributes]
         if operation == "create" and len(parts) == 1:
@@ -252,6 +259,8 @@ class Connection(socketserver.BaseRequestHandler):
             if operation == "update":
                 nodes.power[name] = parameters["state"]
             return [{"state": {"value": nodes.power.get(name, "on")}}]
+        if "filename" in parameters:
+            return [{"created": self.client.digest(parameters["filename"])}]
         if rest[0] == "description":
             return [{"description": {"value": self.server.server_address}}]
         return [{"errorcode": 404, "error": "Target not found"}]
@@ -274,14 +283,12 @@ class Connection(socketserver.BaseRequestHandler):
                 self.request.recv(1)
                 return
             try:
-                (head,) = struct.unpack("!I", self.exactly(4))
+                message = self.client.receive()
             except TimeoutError:
                 continue
-            body = self.exactly(head & 0xffffff)
-            if head >> 24 == TEXT:
-                self.send(body, TEXT)
+            if isinstance(message, str):
+                self.send(message.encode(), TEXT)
                 continue
-            message = json.loads(body)
             say(message["operation"], message.get("path", ""))
             if message["operation"] == "stop":
                 return
