@@ -121,10 +121,11 @@ def restore_saved_caches(room):
               if finding["id"] == "cache" and finding["member"] in ("", server.name)
               for line in COMMAND.findall(finding["remedy"])}
     for server, line in sorted(advice, key=str):
-        status, out, err = server.boot.login(line)
-        room.note(f"[root@{server}]# {line}\n{out}{err}(status {status})")
-        if "use --replace with this file" in err:
-            status = server.attempt(line.replace("--merge", "--replace"))
+        with room.users.ledger.pause:
+            status, out, err = server.boot.login(line)
+            room.note(f"[root@{server}]# {line}\n{out}{err}(status {status})")
+            if "use --replace with this file" in err:
+                status = server.attempt(line.replace("--merge", "--replace"))
         assert status in (0, KEPT), f"the advice has failed on {server}: {line}"
         server.boot.type("rm " + re.search(r"/\S+", line)[0])
     return len(advice)

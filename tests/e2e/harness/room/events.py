@@ -185,7 +185,8 @@ def go_back(room, day, line, takes_back=frozenset()):
     takes back too, and so has to name. Returns all that it has printed."""
     server = day.server
     lost_before = room.work.lost(server).keys()
-    status, out, err = server.boot.login(line)
+    with room.users.ledger.pause:
+        status, out, err = server.boot.login(line)
     room.note(f"[root@{server}]# {line}\n{out}{err}(status {status})")
     assert status in (0, administrator.KEPT) and day.is_mended(), f"{line}\n{out}{err}"
     named = takes_back & set(re.findall(r"\w+", out + err))

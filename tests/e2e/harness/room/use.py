@@ -144,18 +144,20 @@ class Consoles:
 
 
 class Ledger(threading.Thread):
-    """Writes a new attribute at one member after the other, and remembers when each was acknowledged."""
+    """Writes a new attribute at one member after the other, and remembers when each was acknowledged.
+    It waits while somebody holds `pause`, because a restore fails for a node that is changed meanwhile."""
 
     def __init__(self, room):
         super().__init__(daemon=True)
         self.room, self.numbers = room, itertools.count(1)
         self.acknowledged, self.ended = {}, threading.Event()
+        self.pause = threading.Lock()
 
     def run(self):
         for turn in itertools.count():
             if self.ended.wait(2.5):
                 return
-            with contextlib.suppress(*FAILURES):
+            with self.pause, contextlib.suppress(*FAILURES):
                 running = self.room.running
                 if running:
                     self.write(self.room, running[turn % len(running)])
