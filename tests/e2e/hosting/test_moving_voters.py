@@ -7,7 +7,7 @@ import pytest
 
 from harness.base.wait import wait_until
 from harness.network.networks import Namespaces
-from harness.releases.released import LAST, require
+from harness.releases.released import LAST, use_released
 
 
 def address(server):
@@ -93,7 +93,7 @@ def test_three_voters_get_a_new_member_address_without_waiting(new_site, release
     servers = mgt1, mgt2, mgt3 = site.grown(3)
     if release:
         # It never leads, because the others keep their leases while their agents restart.
-        mgt3.program, mgt3.command = require(release)
+        use_released(mgt3, release=release)
     for number, server in enumerate(servers, 11):
         server.config["member"]["address"] = site.network.address(number)
         server.restart()
