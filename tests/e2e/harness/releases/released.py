@@ -172,9 +172,11 @@ def use_released(agent, released=True, release=LAST):
         agent.program, agent.command = require(release)
     else:
         agent.program, agent.command = AGENT, COMMAND
-    # A release that does not probe refuses the finding's id.
+    # A release that does not probe refuses the finding's id, and 0.2.0 even its empty section.
     set_probing(agent, released or agent.world.probes)
     if released:
+        if not agent.config["status"]:
+            del agent.config["status"]
         agent.write_config()
     return agent
 
