@@ -21,7 +21,8 @@ from harness.manual.pages import blocks
 from harness.room.server import LEAK_SEARCH
 
 NEXT = os.environ.get("CONFLUENT_NEXT")
-pytestmark = [pytest.mark.real_confluent, pytest.mark.skipif(not NEXT, reason="CONFLUENT_NEXT names no other version")]
+pytestmark = [pytest.mark.real_confluent, pytest.mark.skipif(not NEXT, reason="CONFLUENT_NEXT names no other version"),
+              pytest.mark.skipif(not is_older_than(4), reason="the page begins with confluent 3")]
 
 INITIALIZE = """
 mkdir -p /etc/ssh /etc/httpd/conf.d /srv/tftp
@@ -126,7 +127,7 @@ def test_each_server_is_upgraded_while_the_site_works():
                         continue
                     expect_power(reader.mgt1)
                     server.upgrade()
-                    if server is reader.mgt1 and is_older_than(4) and version(NEXT) >= "4":
+                    if server is reader.mgt1 and version(NEXT) >= "4":
                         expect_what_was_forgotten(server)
                 expect_power(reader.mgt1)
             repeat(reader.mgt3, "ss -Hlun sport = 1900 | grep .")
