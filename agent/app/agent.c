@@ -933,6 +933,7 @@ static int start_parts(struct agent *agent, struct err *err)
 		.api = agent->api,
 		.commands = agent->commands,
 		.database = agent->database,
+		.wing = &agent->wing,
 		.debug = agent->debug,
 		.keeps_consoles = &agent->keeps_consoles,
 		.reloaded = agent_on_reloaded,

@@ -19,10 +19,13 @@
 #include "log/notify.h"
 #include "member/etcdconf.h"
 #include "member/member.h"
+#include "wing/wing.h"
 
 /* The longest time that a stopping agent waits for open requests to be answered. */
 #define ANSWERS_MAX (3 * USEC_PER_SEC)
-#define LOOK_AGAIN  (10 * USEC_PER_MSEC)
+/* The same, before that, for nodes that it has disarmed to get their API keys or to be armed again. */
+#define KEYS_MAX   (3 * USEC_PER_SEC)
+#define LOOK_AGAIN (10 * USEC_PER_MSEC)
 /* The next agent needs so much of the lease to go on with it. Otherwise nodes move, and consoles end. */
 #define NEXT_AGENT (2 * USEC_PER_SEC)
 
@@ -31,8 +34,9 @@ struct signals {
 	struct shutdown *handover; /* NULL unless the server shuts down */
 	struct loop_signal *term, *interrupt, *hangup, *shutdown;
 	struct loop_timer *watchdog;
-	struct loop_timer *end;
-	usec_t end_by;
+	struct loop_timer *keys, *end;
+	usec_t keys_by, end_by;
+	bool shuts_down;	   /* the server does, and not only the agent */
 	bool term_follows;	   /* a service manager sends its SIGTERM after SIGUSR1 */
 	struct worker_job *reload; /* NULL: the configuration is not being read */
 	bool reload_again;	   /* it may have changed since, and is read once more */
@@ -72,27 +76,11 @@ static bool signals_may_hand_over(const struct signals_env *env)
 	return fence.may_write;
 }
 
-/* SIGUSR1 says that the server shuts down. After the other signals the agent may be back in a moment. */
-static void signals_on_terminate(int signo, void *arg)
+static void signals_stop(struct signals *signals)
 {
-	struct signals *signals = arg;
 	const struct signals_env *env = &signals->env;
-	const bool shuts_down = signo == SIGUSR1;
-	bool hands_over;
+	const bool hands_over = signals->shuts_down && signals_may_hand_over(env);
 
-	if (env->rt->stopping) {
-		if (signo == SIGTERM && signals->term_follows)
-			signals->term_follows = false;
-		else if (!shuts_down)
-			loop_stop(env->rt->loop);
-		return;
-	}
-	env->rt->stopping = true;
-	signals->term_follows = shuts_down;
-	log_info("agent", "stopping (%s)",
-		shuts_down ? "the server is shutting down" : strsignal(signo));
-	notify_send("STOPPING=1");
-	hands_over = shuts_down && signals_may_hand_over(env);
 	*env->keeps_consoles = !hands_over;
 	/* a join that was completed now would replace the member that is being stopped */
 	commands_stop(env->commands);
@@ -109,6 +97,47 @@ static void signals_on_terminate(int signo, void *arg)
 		member_stop(env->parts->member, signals_on_end, signals);
 	else
 		loop_stop(env->rt->loop);
+}
+
+/* This comes first, because a member that has stopped can't write. */
+static void signals_on_keys(void *arg)
+{
+	struct signals *signals = arg;
+	const struct signals_env *env = &signals->env;
+
+	if (wing_owes_keys(*env->wing) && loop_now(env->rt->loop) < signals->keys_by)
+		loop_timer_after(signals->keys, LOOK_AGAIN);
+	else
+		signals_stop(signals);
+}
+
+/* SIGUSR1 says that the server shuts down. After the other signals the agent may be back in a moment. */
+static void signals_on_terminate(int signo, void *arg)
+{
+	struct signals *signals = arg;
+	const struct signals_env *env = &signals->env;
+	const bool shuts_down = signo == SIGUSR1;
+
+	if (env->rt->stopping) {
+		if (signo == SIGTERM && signals->term_follows)
+			signals->term_follows = false;
+		else if (!shuts_down)
+			loop_stop(env->rt->loop);
+		return;
+	}
+	env->rt->stopping = true;
+	signals->shuts_down = signals->term_follows = shuts_down;
+	log_info("agent", "stopping (%s)",
+		shuts_down ? "the server is shutting down" : strsignal(signo));
+	notify_send("STOPPING=1");
+	/* for a second signal that ends the wait */
+	*env->keeps_consoles = !shuts_down;
+	signals->keys_by = loop_now(env->rt->loop) + KEYS_MAX;
+	if (wing_owes_keys(*env->wing)) {
+		database_set_finishing(env->database, true);
+		wing_hurry_keys(*env->wing);
+	}
+	signals_on_keys(signals);
 }
 
 static void log_difference(
@@ -278,6 +307,7 @@ struct signals *signals_new(const struct signals_env *env)
 	s->interrupt = loop_signal_new(env->rt->loop, SIGINT, signals_on_terminate, s);
 	s->hangup = loop_signal_new(env->rt->loop, SIGHUP, signals_on_hangup, s);
 	s->shutdown = loop_signal_new(env->rt->loop, SIGUSR1, signals_on_terminate, s);
+	s->keys = loop_timer_new(env->rt->loop, "API keys at a stop", signals_on_keys, s);
 	s->end = loop_timer_new(env->rt->loop, "end", signals_on_end, s);
 	s->watchdog = loop_timer_new(env->rt->loop, "watchdog", signals_on_watchdog, s);
 	if (notify_watchdog_period() != USEC_NEVER)
@@ -303,6 +333,7 @@ void signals_free(struct signals *s)
 	loop_signal_free(s->hangup);
 	loop_signal_free(s->shutdown);
 	loop_timer_free(s->watchdog);
+	loop_timer_free(s->keys);
 	loop_timer_free(s->end);
 	worker_forget(s->reload);
 	free(s);

@@ -1,7 +1,7 @@
 /*
  * struct signals: stops the agent on SIGTERM and SIGINT, and reads the configuration again on SIGHUP. Before it
- * stops, the agent hands its leadership on and answers open requests; a second signal stops it at once. Also
- * answers the watchdog of the service manager.
+ * stops, the agent completes the API keys of disarmed nodes, hands its leadership on and answers open requests; a
+ * second signal stops it at once. Also answers the watchdog of the service manager.
  */
 #ifndef APP_SIGNALS_H
 #define APP_SIGNALS_H
@@ -15,6 +15,7 @@ struct signals_env {
 	struct api_server *api;
 	struct commands *commands;
 	struct database *database;
+	struct wing *const *wing;    /* NULL there: this server is no member */
 	bool debug;		     /* log everything, whatever the configuration says */
 	bool *keeps_consoles;	     /* is set when the agent stops without a handover */
 	void (*reloaded)(void *arg); /* is called after rt->conf was updated */

@@ -47,6 +47,7 @@
 #define PER_ADDRESS_MAX	 64
 #define TALK_TIMEOUT	 (10 * USEC_PER_SEC)
 #define CLOSE_TIMEOUT	 (5 * USEC_PER_SEC)
+#define CLOSE_AT_STOP	 USEC_PER_SEC /* leaves time for a rollback before the agent ends */
 #define RECHECK_DELAY	 (300 * USEC_PER_MSEC)
 #define LATE		 (900 * USEC_PER_MSEC)
 #define HOLD_BEGIN	 (950 * USEC_PER_MSEC)
@@ -116,6 +117,11 @@ struct conn {
 static usec_t conn_now(const struct conn *c)
 {
 	return loop_now(c->server->config.rt->loop);
+}
+
+static bool conn_is_stopping(const struct conn *c)
+{
+	return c->server->config.rt->stopping;
 }
 
 static void conn_end_write(struct conn *c)
@@ -280,7 +286,7 @@ static void conn_answer(struct conn *c)
 	(void)shutdown(c->fd, SHUT_WR);
 	c->state = CONN_ANSWERED;
 	loop_timer_at(c->heartbeat, USEC_NEVER);
-	loop_timer_after(c->timer, CLOSE_TIMEOUT);
+	loop_timer_after(c->timer, conn_is_stopping(c) ? CLOSE_AT_STOP : CLOSE_TIMEOUT);
 }
 
 static void conn_answer_disarmed(struct conn *c)
@@ -392,6 +398,10 @@ static void conn_on_second_barrier(bool complete UNUSED, void *arg)
 
 static void conn_await_disarming(struct conn *c, int64_t revision)
 {
+	if (conn_is_stopping(c)) {
+		conn_answer_disarmed(c);
+		return;
+	}
 	c->state = CONN_SECOND_BARRIER;
 	c->wait = barrier_wait_for_node(
 		c->server->config.barrier, revision, c->handshake.name, conn_on_second_barrier, c);
@@ -422,6 +432,10 @@ static bool conn_admit_write(struct conn *c)
 {
 	const bool is_new = conn_now(c) < c->challenged + HOLD_END;
 
+	if (conn_is_stopping(c) && !c->rollback) {
+		conn_wait(c, "this member is stopping");
+		return false;
+	}
 	if (c->server->writes < (is_new ? WRITES_MAX : WRITES_RESUMED))
 		return true;
 	conn_enqueue(c, "too many keys are being written", 0);
@@ -779,6 +793,32 @@ struct apikey_server *apikey_server_new(const struct apikey_config *config)
 	list_init(&s->conns);
 	s->verdict = loop_timer_new(config->rt->loop, "delays of API keys", server_on_verdict, s);
 	return s;
+}
+
+bool apikey_server_owes_keys(const struct apikey_server *server)
+{
+	const struct conn *c;
+
+	list_foreach (c, &server->conns, link) {
+		if (c->rollback)
+			return true;
+	}
+	return false;
+}
+
+void apikey_server_hurry(struct apikey_server *server)
+{
+	struct conn *c;
+
+	list_foreach (c, &server->conns, link) {
+		if (c->state == CONN_ANSWERED) {
+			loop_timer_after(c->timer, CLOSE_AT_STOP);
+		} else if (c->state == CONN_SECOND_BARRIER) {
+			/* It has a rollback, so this does not free it. */
+			barrier_forget(TAKE(c->wait));
+			conn_answer_disarmed(c);
+		}
+	}
 }
 
 void apikey_server_free(struct apikey_server *server)

@@ -10,8 +10,8 @@
  * granted now waits for hardware.grace (apikey/grant.h), and gets an empty field every 4 s.
  *
  * `apiclient` waits only one second for each answer, then drops the key and asks again, for ever. So if the answer does
- * not reach the node, the second transaction is rolled back. Only if the agent ends between that transaction and the
- * answer does the node have to be armed again.
+ * not reach the node, the second transaction is rolled back. An agent that stops disarms no further node, and waits
+ * for those that it has disarmed. Only if it is killed or lacks etcd then does a node have to be armed again.
  *
  * Limits: 4096 connections or half of the descriptors, 64 per address; a new one replaces the oldest that has not sent an
  * acceptable key. The node has 10 s for each of its turns.
@@ -46,5 +46,9 @@ struct apikey_server *apikey_server_new(const struct apikey_config *config);
 void apikey_server_free(struct apikey_server *server);
 /* Takes over the connection of a node. */
 void apikey_server_accept(struct apikey_server *server, int fd);
+/* True: a node may be disarmed, and is not known to have its key. */
+bool apikey_server_owes_keys(const struct apikey_server *server);
+/* Call it when the agent begins to stop: such nodes then wait for no confluent. */
+void apikey_server_hurry(struct apikey_server *server);
 
 #endif

@@ -322,6 +322,16 @@ void wing_take_node(int fd, void *arg)
 	apikey_server_accept(wing->apikey, fd);
 }
 
+bool wing_owes_keys(const struct wing *wing)
+{
+	return wing && wing->apikey && apikey_server_owes_keys(wing->apikey);
+}
+
+void wing_hurry_keys(struct wing *wing)
+{
+	apikey_server_hurry(wing->apikey);
+}
+
 void wing_take_confluent(int fd, bool remote, void *arg)
 {
 	const struct wing *wing = arg;

@@ -72,5 +72,8 @@ int wing_serve_confluent(struct wing *wing, const struct service_request *r, str
 /* These take connections to member.port, if confluent follows: of a node, and of confluent or a remote command. */
 void wing_take_node(int fd, void *arg);
 void wing_take_confluent(int fd, bool remote, void *arg);
+/* See apikey/apikey.h. The first takes NULL; the second is only for a wing that owes keys. */
+bool wing_owes_keys(const struct wing *wing);
+void wing_hurry_keys(struct wing *wing);
 
 #endif

@@ -4,6 +4,7 @@ import contextlib
 import re
 import resource
 import select
+import signal
 import socket
 import ssl
 import subprocess
@@ -11,6 +12,7 @@ import time
 
 import pytest
 
+from harness import EVENTUALLY
 from harness.base.wait import holds_for, wait_until
 from harness.deployment.node_key import END, GREETING, Handshake, Refused, field, register
 from harness.etcd.hosting import External
@@ -418,6 +420,39 @@ def test_a_request_outlasts_a_cut_during_its_disarming(new_site, short_leases):
         one.world.reconnect(one)
         assert handshake.read_answer() == stored(one, "p1", "crypted.selfapikey")
     assert stored(one, "p1", "deployment.apiarmed") == ""
+
+
+@pytest.mark.timing
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGUSR1], ids=["restart", "shutdown"])
+def test_an_agent_that_stops_takes_back_an_answer_that_is_lost(new_site, number):
+    one, two = start_pair(new_site)
+    one.run("nodedefine s1 deployment.apiarmed=once")
+    one.world.servers[0].process("confluent").expect_exit()
+    one.process.expect_exit()
+    with lost_answer(one, "s1"):
+        one.process.signal(number)
+        assert one.process.ended(EVENTUALLY) == 0
+    assert stored(two, "s1", "deployment.apiarmed") == "once"
+
+
+@pytest.mark.takes(40)
+def test_an_agent_that_stops_answers_a_node_that_it_has_disarmed(new_site, short_leases):
+    """After the cut, the answer would wait until the stalled confluent knows of the disarming."""
+    one, two = start_pair(new_site)
+    one.run("nodedefine s2 deployment.apiarmed=once")
+    with connect(one, timeout=10) as handshake:
+        with stalled("confluent", two.world.servers[1]):
+            offer_key(one, handshake, "s2")
+            for member in (one, two):
+                member.knows(revision(one, "s2", "crypted.selfapikey"))
+            one.world.cut_off(one)
+        assert [handshake.read(2) for _ in range(5)] == [field(END)] * 5
+        with stalled("confluent", two.world.servers[1]):
+            one.world.reconnect(one)
+            wait_until(lambda: stored(two, "s2", "deployment.apiarmed") == "", "the node to be disarmed")
+            assert one.term() == 0
+        assert handshake.read_answer() == stored(two, "s2", "crypted.selfapikey")
+    one.start()
 
 
 @pytest.mark.alone
