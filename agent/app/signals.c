@@ -21,11 +21,9 @@
 #include "member/member.h"
 #include "wing/wing.h"
 
-/* The longest time that a stopping agent waits for open requests to be answered. */
+/* The longest time that a stopping agent waits for the nodes that it has disarmed, and then again for open requests. */
 #define ANSWERS_MAX (3 * USEC_PER_SEC)
-/* The same, before that, for nodes that it has disarmed to get their API keys or to be armed again. */
-#define KEYS_MAX   (3 * USEC_PER_SEC)
-#define LOOK_AGAIN (10 * USEC_PER_MSEC)
+#define LOOK_AGAIN  (10 * USEC_PER_MSEC)
 /* The next agent needs so much of the lease to go on with it. Otherwise nodes move, and consoles end. */
 #define NEXT_AGENT (2 * USEC_PER_SEC)
 
@@ -54,7 +52,7 @@ static void signals_on_end(void *arg)
 		loop_timer_after(signals->end, LOOK_AGAIN);
 }
 
-/* Until when open requests may be answered. */
+/* Until when such a wait may last. */
 static usec_t signals_latest_end(const struct signals_env *env)
 {
 	usec_t now = loop_now(env->rt->loop), end = usec_add(now, ANSWERS_MAX);
@@ -82,9 +80,6 @@ static void signals_stop(struct signals *signals)
 	const bool hands_over = signals->shuts_down && signals_may_hand_over(env);
 
 	*env->keeps_consoles = !hands_over;
-	/* a join that was completed now would replace the member that is being stopped */
-	commands_stop(env->commands);
-	api_server_drain(env->api);
 	database_set_finishing(env->database, hands_over);
 	signals->end_by = hands_over ? loop_now(env->rt->loop) + HANDOVER_MAX + ANSWERS_MAX
 				     : signals_latest_end(env);
@@ -130,9 +125,10 @@ static void signals_on_terminate(int signo, void *arg)
 	log_info("agent", "stopping (%s)",
 		shuts_down ? "the server is shutting down" : strsignal(signo));
 	notify_send("STOPPING=1");
-	/* for a second signal that ends the wait */
-	*env->keeps_consoles = !shuts_down;
-	signals->keys_by = loop_now(env->rt->loop) + KEYS_MAX;
+	/* a join that was completed now would replace the member that is being stopped */
+	commands_stop(env->commands);
+	api_server_drain(env->api);
+	signals->keys_by = signals_latest_end(env);
 	if (wing_owes_keys(*env->wing)) {
 		database_set_finishing(env->database, true);
 		wing_hurry_keys(*env->wing);

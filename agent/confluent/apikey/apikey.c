@@ -310,6 +310,8 @@ static void conn_finish(struct conn *c, bool reset)
 {
 	/* The FIN counts as a byte. */
 	if (!reset && conn_unacknowledged(c) > 1) {
+		/* Otherwise the kernel goes on sending it, and the node could have a key and be armed. */
+		conn_set_reset_on_close(c, true);
 		conn_roll_back(c, "the answer was lost");
 		return;
 	}
@@ -427,13 +429,13 @@ static void conn_on_disarmed(int rc, const char *why, struct plan *plan, void *a
 		conn_answer_disarmed(c);
 }
 
-/* False: the request has been queued instead. */
+/* False: the request has been queued instead, or has ended. */
 static bool conn_admit_write(struct conn *c)
 {
 	const bool is_new = conn_now(c) < c->challenged + HOLD_END;
 
-	if (conn_is_stopping(c) && !c->rollback) {
-		conn_wait(c, "this member is stopping");
+	if (conn_is_stopping(c)) {
+		conn_roll_back(c, "this member is stopping");
 		return false;
 	}
 	if (c->server->writes < (is_new ? WRITES_MAX : WRITES_RESUMED))
@@ -611,7 +613,10 @@ static void conn_decide_key(struct conn *c, const struct ruling *r)
 	c->entitled |= facts.allowed;
 	switch (grant_next(&facts)) {
 	case GRANT_WAIT:
-		conn_wait(c, r->obstacle ? r->obstacle : "the node is unreachable");
+		if (conn_is_stopping(c) && !r->obstacle)
+			conn_roll_back(c, "the node is unreachable");
+		else
+			conn_wait(c, r->obstacle ? r->obstacle : "the node is unreachable");
 		break;
 	case GRANT_REFUSE:
 		conn_refuse_by_rules(c, r);

@@ -436,7 +436,7 @@ def test_an_agent_that_stops_takes_back_an_answer_that_is_lost(new_site, number)
 
 
 @pytest.mark.takes(40)
-def test_an_agent_that_stops_answers_a_node_that_it_has_disarmed(new_site, short_leases):
+def test_an_agent_that_stops_answers_a_node_that_it_has_disarmed(new_site):
     """After the cut, the answer would wait until the stalled confluent knows of the disarming."""
     one, two = start_pair(new_site)
     one.run("nodedefine s2 deployment.apiarmed=once")
